@@ -722,6 +722,8 @@ error-no-quorum = No quorum: { $votes ->
     .next = { $kind ->
         [join] A new node counts before it runs, and { $nodes } is away. Start it, or remove it first: sfha node remove NODE
         [joining] { $nodes } has not finished joining. Repeat its join, or remove it: sfha node remove NODE
+        [own-endpoint] If the others have lost this node, run on each of them: sfha mesh set-endpoint { $endpoint } --node { $name }
+        [endpoint] This node has called { $name } at { $endpoint }. Check that address (sfha mesh status), and run the same command on the other nodes.
        *[other] Start the missing nodes (“sfha nodes” lists them). If they are lost for good: sfha backup F, then sfha restore F --alone
     }
 error-synchronising = The cluster is synchronising.
@@ -1165,7 +1167,7 @@ cmd-apply = Make the cluster's configuration that of a file
 cmd-rotate-secrets = Renew the cluster's secret and Corosync's key
 cmd-mesh-hosts = Keep the names of nodes and VIPs in /etc/hosts
 cmd-mesh-peer-config = Print a peer's WireGuard configuration again
-cmd-mesh-set-endpoint = Change the address at which other nodes reach this one
+cmd-mesh-set-endpoint = Change the address at which the others reach a node
 cmd-reload = Apply this node's config.yml to the cluster
 cmd-vip = Manage floating addresses (VIPs)
 cmd-vip-list = List the VIPs
@@ -2390,7 +2392,7 @@ wizard-leave = Leave the cluster
 about-leave = This node hands over its resources and is removed permanently.
 wizard-hosts = Publish names in /etc/hosts
 about-hosts = Gives nodes, VIPs and peers a name on every node.
-wizard-endpoint = Change this node's endpoint
+wizard-endpoint = Change a node's endpoint
 about-endpoint = After its public address or its port forwarding has changed.
 wizard-mtu = Change the MTU
 about-mtu = Lower it if a path loses large packets.
@@ -2663,6 +2665,7 @@ profile-fast = fast, fast detection
 profile-metal = metal, physical machines only
 profile-wan = wan, slow or remote network
 choice-all-nodes = all nodes
+choice-this-node = this node
 choice-best = best candidate
 choice-of-leader = all of the leader
 choice-of-node = all of { $node }

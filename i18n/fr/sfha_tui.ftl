@@ -738,6 +738,8 @@ error-no-quorum = Pas de quorum : { $votes ->
     .next = { $kind ->
         [join] Un nouveau nœud compte avant de démarrer, et il manque { $nodes }. Démarrez-le, ou retirez-le d’abord : sfha node remove NŒUD
         [joining] { $nodes } n’a pas fini de rejoindre le cluster. Relancez son sfha join, ou retirez-le : sfha node remove NŒUD
+        [own-endpoint] Si les autres ont perdu ce nœud, lancez sur chacun d’eux : sfha mesh set-endpoint { $endpoint } --node { $name }
+        [endpoint] Ce nœud a appelé { $name } sur { $endpoint }. Vérifiez cette adresse (sfha mesh status), puis lancez la même commande sur les autres nœuds.
        *[other] Démarrez les nœuds absents (« sfha nodes » les liste). S’ils sont perdus pour de bon : sfha backup F, puis sfha restore F --alone
     }
 error-synchronising = Synchronisation du cluster en cours.
@@ -1181,7 +1183,7 @@ cmd-apply = Aligner la configuration du cluster sur un fichier
 cmd-rotate-secrets = Renouveler le secret du cluster et la clé de Corosync
 cmd-mesh-hosts = Inscrire les noms des nœuds et des VIP dans /etc/hosts
 cmd-mesh-peer-config = Réafficher la configuration WireGuard d’un pair
-cmd-mesh-set-endpoint = Changer l’adresse où les autres nœuds joignent celui-ci
+cmd-mesh-set-endpoint = Changer l’adresse où les autres joignent un nœud
 cmd-reload = Appliquer au cluster le config.yml de ce nœud
 cmd-vip = Gérer les adresses flottantes (VIP)
 cmd-vip-list = Lister les VIP
@@ -2404,7 +2406,7 @@ wizard-leave = Quitter le cluster
 about-leave = Ce nœud libère ses ressources, puis est retiré définitivement.
 wizard-hosts = Publier les noms dans /etc/hosts
 about-hosts = Donne un nom aux nœuds, aux VIP et aux pairs, sur chaque nœud.
-wizard-endpoint = Changer l’endpoint de ce nœud
+wizard-endpoint = Changer l’endpoint d’un nœud
 about-endpoint = Après un changement de son adresse publique ou de sa redirection de port.
 wizard-mtu = Changer la MTU
 about-mtu = Réduisez-la si un chemin perd les gros paquets.
@@ -2677,6 +2679,7 @@ profile-fast = fast, détection rapide
 profile-metal = metal, machines physiques seulement
 profile-wan = wan, réseau lent ou lointain
 choice-all-nodes = tous les nœuds
+choice-this-node = ce nœud
 choice-best = le mieux placé
 choice-of-leader = toutes celles du leader
 choice-of-node = toutes celles de { $node }

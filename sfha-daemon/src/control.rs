@@ -9,6 +9,7 @@ pub mod daemon;
 mod device_requests;
 #[cfg(test)]
 mod documented_limits;
+mod endpoint_requests;
 mod examine;
 mod fencing_requests;
 pub mod hooks;

@@ -11,7 +11,7 @@ use sfha_core::state::mesh::{host, relayed, relays_of, wanted_peers};
 use sfha_core::state::mesh_vips::{Holders, is_mesh_vip, leads_peers_to_vips};
 use sfha_core::state::rotation::{self, HandshakeWatch, keys_of};
 use sfha_core::{ClusterState, NodeId, Time};
-use sfha_proto::mesh::{MeshStatus, PeerState};
+use sfha_proto::mesh::{MeshStatus, PeerState, PeerStatus};
 use sfha_proto::status::ClusterStatus;
 use sfha_proto::{ErrorCode, Failure};
 use tokio::sync::watch;
@@ -162,6 +162,17 @@ impl MeshHandle {
     #[must_use]
     pub fn watch(&self) -> watch::Receiver<Arc<MeshStatus>> {
         self.view.clone()
+    }
+
+    /// Sends to that endpoint from now on, unless the peer with this key answers where it is.
+    ///
+    /// # Errors
+    /// `internal`.
+    pub async fn call(&self, public_key: &str, endpoint: SocketAddr) -> Result<(), Failure> {
+        let answers = |it: &PeerStatus| it.public_key == public_key && it.state == PeerState::Connected;
+        let key = public_key.parse().ok().filter(|_| !self.view().peers.iter().any(answers));
+        let Some(key) = key else { return Ok(()) };
+        self.device.set_endpoint(key, endpoint).await.map_err(|error| failure(&error))
     }
 
     /// The current source address of a peer's packets.

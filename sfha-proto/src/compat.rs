@@ -82,6 +82,8 @@ pub enum Feature {
     Operations,
     /// `replicas.auto_grow`.
     GrowingVolumes,
+    /// It calls a new node at the endpoint of its token, and sets the endpoint of another node.
+    NamedEndpoints,
 }
 
 impl Feature {
@@ -120,9 +122,11 @@ impl Feature {
             | Self::WatchedCopies
             | Self::Volumes
             | Self::ServiceTools => Release::V0_4,
-            Self::AddedFolders | Self::LastPrimaries | Self::Operations | Self::GrowingVolumes => {
-                Release::V0_5
-            }
+            Self::AddedFolders
+            | Self::LastPrimaries
+            | Self::Operations
+            | Self::GrowingVolumes
+            | Self::NamedEndpoints => Release::V0_5,
         }
     }
 

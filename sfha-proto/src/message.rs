@@ -281,6 +281,9 @@ pub struct AutoRemoveParams {
 pub struct EndpointParams {
     /// `HOST[:PORT]`
     pub endpoint: String,
+    /// Default: this one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub node: Option<String>,
 }
 
 /// Parameters of `mesh.hosts`.

@@ -13,9 +13,9 @@ use sfha_core::{Command, NodeId};
 use sfha_proto::compat::Feature;
 use sfha_proto::mesh::MeshStatus;
 use sfha_proto::message::{
-    AutoRemoveParams, Credentials, EndpointParams, FailoverDone, FailoverParams, HostsParams, MtuParams,
-    NameParams, NodeParams, PeerAddParams, RotateDone, RotateParams, SecretsRotated, SiteParams,
-    VipAddParams, VipAnnounceParams, VipsAnnounced,
+    AutoRemoveParams, Credentials, FailoverDone, FailoverParams, HostsParams, MtuParams, NameParams,
+    NodeParams, PeerAddParams, RotateDone, RotateParams, SecretsRotated, SiteParams, VipAddParams,
+    VipAnnounceParams, VipsAnnounced,
 };
 use sfha_proto::replication::{CopyParams, CopyTask};
 use sfha_proto::status::ClusterStatus;
@@ -29,7 +29,6 @@ use crate::control::inspect_requests::ask;
 use crate::control::{examine, hosts, volume_requests};
 use crate::io::systemd::Systemd;
 use crate::lifecycle::runtime::Runtime;
-use crate::mesh::own_endpoint;
 use crate::peers::inspect::Question;
 use crate::peers::rotation::rotate;
 use crate::peers::secrets;
@@ -104,12 +103,6 @@ pub async fn set_mtu(runtime: &Runtime, params: MtuParams) -> Result<(), Failure
     let late =
         || Failure::new(ErrorCode::TimedOut).with("what", "mtu").with("seconds", MTU_TIMEOUT.as_secs());
     tokio::time::timeout(MTU_TIMEOUT, mesh.wait_for_mtu(params.mtu)).await.map_err(|_| late())
-}
-
-pub fn set_endpoint(runtime: &Runtime, params: EndpointParams) -> Result<Command, Failure> {
-    let (file, _) = runtime.node.mesh.as_ref().ok_or_else(no_mesh)?;
-    let endpoint = own_endpoint::complete(&params.endpoint, file.port)?;
-    Ok(Command::SetEndpoint { node: runtime.node.me, endpoint: Some(endpoint) })
 }
 
 pub async fn set_auto_remove(runtime: &Runtime, params: AutoRemoveParams) -> Result<(), Failure> {
@@ -214,7 +207,7 @@ pub async fn fail_over(runtime: &Runtime, params: FailoverParams) -> Result<Fail
     Ok(FailoverDone { schema: SCHEMA, moved, to, elapsed_ms, moves })
 }
 
-fn no_mesh() -> Failure {
+pub fn no_mesh() -> Failure {
     Failure::new(ErrorCode::NotFound).with("kind", "mesh").with("name", "mesh")
 }
 

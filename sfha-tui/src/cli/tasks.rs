@@ -368,6 +368,8 @@ pub enum MeshTask {
     SetEndpoint {
         #[arg(value_name = t!("value-endpoint"), help = t!("arg-set-endpoint"))]
         endpoint: String,
+        #[arg(long, value_name = t!("value-node"), help = t!("arg-node"))]
+        node: Option<String>,
     },
     AutoRemove {
         #[arg(value_name = format!("{}|off", t!("value-duration")), value_parser = values::auto_remove,

@@ -81,7 +81,9 @@ impl Daemon {
             }
             Request::MeshAddPeer(params) => self.on_cluster(params, cluster::add_peer).await,
             Request::MeshSetMtu(params) => self.on_cluster(params, cluster::set_mtu).await,
-            Request::MeshSetEndpoint(params) => self.propose(params, cluster::set_endpoint).await,
+            Request::MeshSetEndpoint(params) => {
+                self.on_cluster(params, crate::control::endpoint_requests::set).await
+            }
             Request::MeshHosts(params) => self.on_cluster(params, cluster::set_hosts).await,
             Request::RotateSecrets => answer(cluster::rotate_secrets(&*self.running().await?).await),
             Request::MeshAutoRemove(params) => self.on_cluster(params, cluster::set_auto_remove).await,

@@ -1,6 +1,7 @@
 //! `sfha mesh`
 
 use serde_json::json;
+use sfha_proto::compat::Feature;
 use sfha_proto::documents::{Tokens, versioned};
 use sfha_proto::mesh::{TokenListed, TokenMade};
 use sfha_proto::message::{
@@ -8,7 +9,7 @@ use sfha_proto::message::{
     RotateStep, TokenParams, method,
 };
 
-use super::{CHANGE_TIMEOUT, READ_TIMEOUT, ask, call, change, peer, rotate, show};
+use super::{CHANGE_TIMEOUT, READ_TIMEOUT, ask, call, change, check_version, peer, rotate, show};
 use crate::cli::{Global, MeshTask, Switch};
 use crate::text::problem::Problem;
 use crate::text::{format, t};
@@ -70,9 +71,12 @@ pub async fn run(global: &Global, task: MeshTask) -> Result<(), Problem> {
             change(global, method::MESH_HOSTS, &HostsParams { on }, done).await
         }
         MeshTask::PeerConfig { name } => peer::config(global, &name).await,
-        MeshTask::SetEndpoint { endpoint } => {
+        MeshTask::SetEndpoint { endpoint, node } => {
+            if node.is_some() {
+                check_version(global, "--node", Feature::NamedEndpoints).await?;
+            }
             let done = t!("done-endpoint", endpoint = endpoint.as_str());
-            change(global, method::MESH_SET_ENDPOINT, &EndpointParams { endpoint }, done).await
+            change(global, method::MESH_SET_ENDPOINT, &EndpointParams { endpoint, node }, done).await
         }
         MeshTask::Up => change(global, method::MESH_UP, &json!({}), t!("done-mesh-up")).await,
         MeshTask::Down => {
