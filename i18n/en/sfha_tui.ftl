@@ -996,6 +996,7 @@ error-unreachable = { $kind ->
         [other-program] Stop that program. To find it, on { $name }: sfha doctor
         [qdevice] Check the address, the port, and that corosync-qnetd runs there.
         [lan] Check that the other node is running and that this TCP port is open (firewall).
+        [private] Check that the other node is running, that this UDP port is open, and that the token is unused. If that private address is out of this node's reach, make a token for this node's public address: sfha mesh token --endpoint HOST
        *[other] Check that the other node is running and that this UDP port is open (firewall, NAT forwarding). A token that was used or revoked gets no response either.
     }
 error-no-address-left = No free addresses in { $network }.
@@ -1263,6 +1264,7 @@ arg-token-file = File containing the token
 arg-timeout = Overall timeout [default: 60s]
 arg-expires = Validity period, or expiry time [default: 1h]
 arg-token-ip = Address of the new node [default: the first free one]
+arg-token-endpoint = Public address of the new node, which the members then call [default: it calls them]
 arg-rotate-prepare = Only create the key and announce it to all nodes
 arg-rotate-commit = Only switch to the announced key
 arg-rotate-cleanup = Only remove the old key

@@ -1012,6 +1012,7 @@ error-unreachable = { $kind ->
         [other-program] Arrêtez ce programme. Pour le trouver, sur { $name } : sfha doctor
         [qdevice] Vérifiez l’adresse, le port, et que corosync-qnetd y est démarré.
         [lan] Vérifiez que l’autre nœud est en marche et que ce port TCP est ouvert (pare-feu).
+        [private] Vérifiez que l’autre nœud est en marche, que ce port UDP est ouvert et que le jeton n’a pas servi. Si cette adresse privée est hors de portée de ce nœud, créez un jeton pour l’adresse publique de celui-ci : sfha mesh token --endpoint HÔTE
        *[other] Vérifiez que l’autre nœud est en marche et que ce port UDP est ouvert (pare-feu, redirection NAT). Un jeton déjà utilisé ou révoqué reste lui aussi sans réponse.
     }
 error-no-address-left = Aucune adresse libre dans { $network }.
@@ -1279,6 +1280,7 @@ arg-token-file = Fichier qui contient le jeton
 arg-timeout = Délai total [défaut : 60s]
 arg-expires = Durée de validité, ou heure de fin [défaut : 1h]
 arg-token-ip = Adresse du futur nœud [défaut : la première libre]
+arg-token-endpoint = Adresse publique du futur nœud, que les membres appellent alors [défaut : il les appelle]
 arg-token-id = Identifiant du jeton
 arg-rotate-prepare = Créer la clé et l’annoncer à tous les nœuds, sans plus
 arg-rotate-commit = Passer à la clé annoncée, sans plus

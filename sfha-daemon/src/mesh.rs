@@ -344,8 +344,10 @@ impl MeshTask {
         let with_endpoint: BTreeSet<_> = with_endpoint.map(|peer| peer.public_key).collect();
         let has_endpoint = |key: &str| key.parse().is_ok_and(|key: PublicKey| with_endpoint.contains(&key));
         // The path task resolves the endpoints of nodes only, so those of other peers are resolved here.
-        for peer in state.peers.values().filter(|peer| !has_endpoint(&peer.public_key)) {
-            peer.endpoint.iter().for_each(|endpoint| self.follow.endpoints.look_up(endpoint));
+        let others = state.peers.values().map(|peer| (&peer.public_key, &peer.endpoint));
+        let invited = state.invites.values().map(|invite| (&invite.public_key, &invite.endpoint));
+        for (_, endpoint) in others.chain(invited).filter(|(key, _)| !has_endpoint(key)) {
+            endpoint.iter().for_each(|endpoint| self.follow.endpoints.look_up(endpoint));
         }
         for peer in peers.iter_mut().filter(|peer| with_endpoint.contains(&peer.public_key)) {
             peer.endpoint = None;

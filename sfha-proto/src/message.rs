@@ -196,6 +196,9 @@ pub struct TokenParams {
     pub expires_s: Option<u64>,
     /// Mesh address of the joining node; default: the next free one.
     pub ip: Option<String>,
+    /// `HOST[:PORT]` at which the members call the joining node; default: it calls them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub endpoint: Option<String>,
 }
 
 /// Parameters of `mesh.rotate-keys`.

@@ -289,6 +289,9 @@ pub struct Invite {
     pub ip: Option<IpAddr>,
     /// Expiry, in seconds since 1970.
     pub expires: i64,
+    /// `HOST:PORT` at which the members call the new node, until it is admitted. Without it, the new node calls them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub endpoint: Option<String>,
     /// The node that has made the token. In older versions, no other accepts the one-time key.
     pub initiator: NodeId,
     pub redeemed: Option<Redeemed>,

@@ -8,7 +8,7 @@
 //! invite's id.
 
 use std::collections::BTreeSet;
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -18,6 +18,7 @@ use base64::engine::general_purpose::STANDARD;
 use serde::{Deserialize, Serialize};
 use sfha_core::refusal::invalid;
 use sfha_core::state::NEWEST_STATE_FORMAT;
+use sfha_core::state::own_endpoint::is_private;
 use sfha_core::state::token::{Claims, Initiator, Token};
 use sfha_core::{ClusterState, NodeId};
 use sfha_proto::mesh::Joined;
@@ -368,7 +369,11 @@ impl Attempt {
 
     fn unreachable(&self, error: NotOpened, timeout: Duration) -> Failure {
         let Initiator { name, endpoint, .. } = &self.token.claims.initiator;
-        error.failure(name, endpoint, timeout.min(self.timeout))
+        let is_hidden = matches!(error, NotOpened::NoResponse)
+            && self.token.claims.mesh.is_some()
+            && endpoint.parse::<SocketAddr>().is_ok_and(|at| is_private(at.ip()));
+        let failure = error.failure(name, endpoint, timeout.min(self.timeout));
+        if is_hidden { failure.with("kind", "private") } else { failure }
     }
 }
 

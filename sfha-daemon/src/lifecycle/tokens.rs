@@ -14,6 +14,7 @@ use crate::clock::unix_now;
 use crate::error::internal;
 use crate::io::wireguard::PrivateKey;
 use crate::lifecycle::runtime::Runtime;
+use crate::mesh::own_endpoint;
 use crate::storage::paths::MESH_API_PORT;
 use crate::storage::store;
 
@@ -39,6 +40,11 @@ pub async fn make(runtime: &Runtime, params: &TokenParams) -> Result<TokenMade, 
         Some(ip) => Some(ip.parse().map_err(|_| invalid("ip", ip, "address"))?),
         None => None,
     };
+    let called_at = params.endpoint.as_deref().map(|given| match &runtime.node.mesh {
+        Some((file, _)) => own_endpoint::complete(given, file.port),
+        None => Err(invalid("endpoint", given, "no-mesh")),
+    });
+    let called_at = called_at.transpose()?;
     let id: String = store::random(ID_BYTES)?.iter().map(|byte| format!("{byte:02x}")).collect();
     let key = PrivateKey::generate().map_err(|error| internal("getrandom", &error))?;
     let expires = unix_now().saturating_add_unsigned(lifetime);
@@ -54,6 +60,7 @@ pub async fn make(runtime: &Runtime, params: &TokenParams) -> Result<TokenMade, 
         public_key: key.public().to_string(),
         ip,
         expires,
+        endpoint: called_at,
         initiator: runtime.node.me,
     };
     runtime.core.propose(add).await?;

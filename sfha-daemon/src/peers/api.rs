@@ -237,7 +237,7 @@ impl Api {
             invite: request.claims.invite.clone(),
             name: request.name.clone(),
             public_key: request.public_key.clone(),
-            endpoint: request.endpoint.clone().or_else(|| seen.map(|seen| seen.to_string())),
+            endpoint: request.endpoint.clone().or(invite.endpoint.clone()).or(seen.map(|it| it.to_string())),
             lan_address: request.lan_address,
             now: unix_now(),
         };

@@ -321,6 +321,8 @@ pub enum MeshTask {
         expires: Option<Duration>,
         #[arg(long, value_name = "IP", value_parser = values::ip, help = t!("arg-token-ip"))]
         ip: Option<String>,
+        #[arg(long, value_name = t!("value-endpoint"), help = t!("arg-token-endpoint"))]
+        endpoint: Option<String>,
     },
     Tokens,
     Revoke {

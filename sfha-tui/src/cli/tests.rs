@@ -69,7 +69,14 @@ fn init_has_a_mesh_only_when_asked() {
 #[test]
 fn durations_and_addresses_are_checked_here() {
     let Task::Mesh(task) = run("sfha mesh token --expires 90s --ip 10.0.0.9").1 else { panic!("not mesh") };
-    assert_eq!(task, MeshTask::Token { expires: Some(Duration::from_secs(90)), ip: Some("10.0.0.9".into()) });
+    assert_eq!(
+        task,
+        MeshTask::Token {
+            expires: Some(Duration::from_secs(90)),
+            ip: Some("10.0.0.9".into()),
+            endpoint: None
+        }
+    );
     wrong(&[
         "sfha mesh token --expires soon",
         "sfha mesh token --expires 0s",

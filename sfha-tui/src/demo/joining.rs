@@ -37,7 +37,10 @@ impl World {
         let public_key = self.new_key();
         let id = format!("d3m0{:04x}", self.keys);
         let expires = self.now.as_second().saturating_add_unsigned(params.expires_s.unwrap_or(3600));
-        Ok((Command::AddInvite { id: id.clone(), public_key, ip, expires, initiator: HERE }, id))
+        Ok((
+            Command::AddInvite { id: id.clone(), public_key, ip, expires, endpoint: None, initiator: HERE },
+            id,
+        ))
     }
 
     /// The members know of the token.

@@ -35,6 +35,7 @@ fn use_state(mut state: ClusterState) {
         public_key: "key".into(),
         ip: None,
         expires: i64::MAX,
+        endpoint: None,
         initiator: 1,
     };
     if state.apply(&invite).is_err() {

@@ -398,6 +398,7 @@ impl World {
                 public_key: "once".to_owned(),
                 ip: None,
                 expires: 1000,
+                endpoint: None,
                 initiator: node,
             },
             Some((id, _)) => Command::AddNode {

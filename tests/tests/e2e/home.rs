@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use sfha_proto::mesh::TokenMade;
 use sfha_tests::cluster::{Cluster, MAX_WAIT};
 use sfha_tests::home::{Endpoints, HOME, form, outlive_break, wait_for_lan, with_home};
 use sfha_tests::lab::{LabOptions, wait_until};
@@ -96,4 +97,49 @@ fn no_break_at_home_powers_off_the_rented_node() {
         assert_eq!(provider.runs(101), Some(true), "after {seconds} s");
         assert_eq!(cluster.status(1).unwrap().fencing.pending, [""; 0], "after {seconds} s");
     }
+}
+
+/// The rented node, with another address on the same interface.
+fn move_rented(cluster: &Cluster, from: &str, to: &str) {
+    let script = format!(
+        "sysctl -qw net.ipv4.conf.eth0.promote_secondaries=1; ip addr add {to}/24 dev eth0; ip addr del {from}/24 dev eth0"
+    );
+    cluster.node(0).sh(&script).unwrap();
+}
+
+#[test]
+fn a_rented_node_joins_a_home_that_lets_nothing_in_and_changes_its_address() {
+    let cluster = fresh();
+    let token = cluster.init(1).unwrap().token;
+    cluster.join(2, &token).unwrap();
+    let refused = cluster.sfha(0, &["join", &cluster.token(1).unwrap().token, "--timeout", "4s"]).unwrap();
+    assert!(refused.stderr.contains("sfha mesh token --endpoint"), "{refused:?}");
+    let made: TokenMade = cluster.ask(1, &["mesh", "token", "--endpoint", "10.77.0.1"]).unwrap();
+    cluster.join(0, &made.token).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
+    let laptop = cluster.sfha(0, &["--lang", "en", "mesh", "add-peer", "--name", "laptop"]).unwrap();
+    let names_both = || {
+        let config = cluster.sfha(0, &["--lang", "en", "mesh", "peer-config", "laptop"]).unwrap();
+        config.stderr.contains("Behind NAT: node2, node3.")
+    };
+    wait_until("the warning", MAX_WAIT, names_both).unwrap_or_else(|_| panic!("{laptop:?}"));
+
+    let has_quorum = |node| cluster.look(node).is_some_and(|status| status.quorum.quorate);
+    move_rented(&cluster, "10.77.0.1", "10.77.0.41");
+    wait_until("the loss of the rented node", MAX_WAIT, || !has_quorum(0)).unwrap();
+    let own = cluster.sfha(0, &["mesh", "set-endpoint", "10.77.0.41"]).unwrap();
+    let advice = "sfha mesh set-endpoint 10.77.0.41:51820 --node node1";
+    assert!(own.stderr.contains(advice), "{own:?}");
+    cluster.node(1).sh(advice).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
+
+    // This time, the change costs the quorum.
+    cluster.node(2).cut().unwrap();
+    move_rented(&cluster, "10.77.0.41", "10.77.0.42");
+    wait_until("the loss of quorum", MAX_WAIT, || !has_quorum(0) && !has_quorum(1)).unwrap();
+    cluster.node(1).sh("sfha mesh set-endpoint 10.77.0.42 --node node1").unwrap();
+    let is_stored = || cluster.mesh(0).unwrap().endpoint.as_deref() == Some("10.77.0.42:51820");
+    wait_until("the stored endpoint", MAX_WAIT, is_stored).unwrap();
+    cluster.node(2).boot().unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
 }

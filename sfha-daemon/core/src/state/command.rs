@@ -38,6 +38,9 @@ pub enum Command {
         ip: Option<IpAddr>,
         /// Expiry, in seconds since 1970.
         expires: i64,
+        /// `HOST:PORT` at which the members call the new node.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        endpoint: Option<String>,
         /// The node that makes the token.
         initiator: NodeId,
     },
@@ -247,8 +250,8 @@ impl ClusterState {
     pub(super) fn carry_out(&mut self, command: &Command) -> Result<(), Failure> {
         match command {
             Command::BeginEpoch { after } => self.begin_epoch(*after)?,
-            Command::AddInvite { id, public_key, ip, expires, initiator } => {
-                self.add_invite(id, public_key, *ip, *expires, *initiator)?;
+            Command::AddInvite { id, public_key, ip, expires, endpoint, initiator } => {
+                self.add_invite(id, public_key, *ip, *expires, endpoint.clone(), *initiator)?;
             }
             Command::RevokeInvite { id } => self.revoke_invite(id)?,
             Command::ExpireInvites { now } => self.expire_invites(*now)?,

@@ -92,6 +92,9 @@ impl ClusterState {
         if self.services.values().chain(retired.clone()).filter_map(Service::volume).any(|it| it.auto_grow) {
             return Feature::GrowingVolumes.format();
         }
+        if self.invites.values().any(|invite| invite.endpoint.is_some()) {
+            return Feature::NamedEndpoints.format();
+        }
         if self.corosync.is_profile_pinned {
             return Feature::RoundTrips.format();
         }

@@ -16,6 +16,9 @@ pub const MTU: std::ops::RangeInclusive<u32> = 1280..=9000;
 /// WireGuard's persistent keepalive in seconds, short enough to keep NAT mappings open (wg(8)).
 pub const KEEPALIVE_S: u16 = 25;
 
+/// The same for a new node that is called: there must be no pause between WireGuard's rounds of handshakes.
+const CALL_KEEPALIVE_S: u16 = 1;
+
 /// Configuration of a WireGuard peer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct WantedPeer {
@@ -55,9 +58,9 @@ pub fn wanted_peers(
         on_invite_key.extend(invite.redeemed.as_ref().map(|redeemed| redeemed.node));
         peers.push(WantedPeer {
             public_key: invite.public_key.clone(),
-            endpoint: None,
+            endpoint: invite.endpoint.clone(),
             allowed_ips: invite.ip.map(host).into_iter().collect(),
-            keepalive: None,
+            keepalive: invite.endpoint.is_some().then_some(CALL_KEEPALIVE_S),
         });
     }
     for (id, node) in state.nodes.iter().filter(|(id, _)| **id != me) {
@@ -147,6 +150,7 @@ mod tests {
             public_key: "once".into(),
             ip: None,
             expires: 100,
+            endpoint: None,
             initiator: 1,
         };
         state.apply(&invite).unwrap();
@@ -175,6 +179,30 @@ mod tests {
         assert_eq!(allowed(&wanted_peers(&state, 1, &BTreeSet::new(), &Holders::new(), 99), "once"), Some(1));
         assert_eq!(allowed(&wanted_peers(&state, 1, &BTreeSet::new(), &Holders::new(), 100), "once"), None);
         assert_eq!(allowed(&wanted_peers(&state, 7, &BTreeSet::new(), &Holders::new(), 99), "once"), Some(1));
+    }
+
+    #[test]
+    fn a_new_node_is_called_at_the_endpoint_of_its_invite_which_older_nodes_cannot_store() {
+        let (mut state, endpoint) = (cluster(), Some("192.0.2.9:51820".to_owned()));
+        let (id, public_key) = ("i".to_owned(), "once".to_owned());
+        state.apply(&Command::RevokeInvite { id: id.clone() }).unwrap();
+        let invite = Command::AddInvite {
+            id,
+            public_key,
+            ip: None,
+            expires: 100,
+            endpoint: endpoint.clone(),
+            initiator: 1,
+        };
+        assert_eq!(state.format_for(&invite), 5);
+        state.apply(&invite).unwrap();
+        let called = wanted_peers(&state, 7, &BTreeSet::new(), &Holders::new(), 60).remove(0);
+        assert_eq!(
+            (called.public_key.as_str(), called.endpoint, called.keepalive),
+            ("once", endpoint, Some(1))
+        );
+        redeem(&mut state);
+        assert_eq!(state.format, 1);
     }
 
     #[test]

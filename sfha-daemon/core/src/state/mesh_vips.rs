@@ -171,6 +171,7 @@ mod tests {
             public_key: "once".into(),
             ip: ip.map(|ip| ip.parse().unwrap()),
             expires: 100,
+            endpoint: None,
             initiator: 1,
         };
         state.apply(&invite("i", Some("10.100.0.4"))).unwrap();

@@ -215,7 +215,9 @@ mod tests {
     fn a_secret_is_only_replaced_before_it_is_used_and_its_use_ends_all_tokens() {
         let mut state = cluster(3);
         let (id, public_key) = ("i".to_owned(), "k".to_owned());
-        state.apply(&Command::AddInvite { id, public_key, ip: None, expires: 9, initiator: 1 }).unwrap();
+        state
+            .apply(&Command::AddInvite { id, public_key, ip: None, expires: 9, endpoint: None, initiator: 1 })
+            .unwrap();
         assert!(announce(&mut state, "a") && report(&mut state, "a", Stage::Fetching, 1));
         let checked = SecretCommand::Advance { version: state.version, device_mask: Vec::new() };
         assert!(announce(&mut state, "b") && !apply(&mut state, checked));

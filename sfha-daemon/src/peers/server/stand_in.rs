@@ -59,6 +59,7 @@ impl StandIn {
     pub fn token(&self, id: &str, ip: IpAddr) -> Token {
         let key = PrivateKey::generate().unwrap();
         let invite = Invite {
+            endpoint: None,
             public_key: key.public().to_string(),
             ip: None,
             expires: i64::MAX,

@@ -95,6 +95,7 @@ fn no_token_from_before_the_backup_is_valid_after_a_restore() {
         public_key: PrivateKey::generate().unwrap().public().to_string(),
         ip: None,
         expires: i64::MAX,
+        endpoint: None,
         initiator: 1,
     };
     node.state.apply(&invite).unwrap();

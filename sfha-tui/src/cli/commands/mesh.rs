@@ -20,8 +20,11 @@ pub async fn run(global: &Global, task: MeshTask) -> Result<(), Problem> {
             let mesh = call(global, method::MESH_STATUS, &json!({}), READ_TIMEOUT).await?;
             show(global, &mesh, show::mesh)
         }
-        MeshTask::Token { expires, ip } => {
-            let params = TokenParams { expires_s: expires.map(|time| time.as_secs()), ip };
+        MeshTask::Token { expires, ip, endpoint } => {
+            if endpoint.is_some() {
+                check_version(global, "--endpoint", Feature::NamedEndpoints).await?;
+            }
+            let params = TokenParams { expires_s: expires.map(|time| time.as_secs()), ip, endpoint };
             let made: TokenMade = call(global, method::MESH_TOKEN, &params, CHANGE_TIMEOUT).await?;
             show(global, &made, show::token)
         }

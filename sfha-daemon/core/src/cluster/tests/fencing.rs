@@ -425,7 +425,11 @@ fn a_node_that_was_added_and_never_came_is_not_fenced_and_nothing_waits_for_it()
     let lan_address = Some([10, 100, 0, 9].into());
     let invite = || "i".to_owned();
     let (public_key, expires) = ("once".into(), 100);
-    lab.propose(1, 1, Command::AddInvite { id: invite(), public_key, ip: None, expires, initiator: 1 });
+    lab.propose(
+        1,
+        1,
+        Command::AddInvite { id: invite(), public_key, ip: None, expires, endpoint: None, initiator: 1 },
+    );
     let (name, public_key) = ("new".into(), "key".into());
     let add = Command::AddNode { invite: invite(), name, public_key, endpoint: None, lan_address, now: 0 };
     lab.propose(1, 2, add);

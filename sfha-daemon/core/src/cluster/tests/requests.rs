@@ -215,7 +215,15 @@ fn a_node_is_not_let_in_where_that_would_cost_quorum() {
             Some(MeshSettings { network, port: 1, mtu: 1420, links: crate::state::links::mesh_only() });
         let ip = Some([10, 100, 0, 9].into());
         let public_key = "once".into();
-        let invite = Invite { public_key, ip, expires: 9, initiator: 1, redeemed: None, closed: false };
+        let invite = Invite {
+            public_key,
+            ip,
+            expires: 9,
+            endpoint: None,
+            initiator: 1,
+            redeemed: None,
+            closed: false,
+        };
         disk.invites.insert("i".into(), invite);
     }
     lab.form(&[1, 2]);

@@ -18,6 +18,7 @@ impl ClusterState {
         public_key: &str,
         ip: Option<IpAddr>,
         expires: i64,
+        endpoint: Option<String>,
         initiator: NodeId,
     ) -> Result<(), Failure> {
         let network = self.mesh.as_ref().map(|mesh| mesh.network);
@@ -68,6 +69,7 @@ impl ClusterState {
             public_key: public_key.to_owned(),
             ip,
             expires,
+            endpoint,
             initiator,
             redeemed: None,
             closed: false,
@@ -153,6 +155,8 @@ impl ClusterState {
         self.corosync.config_version += 1;
         if let Some(entry) = self.invites.get_mut(invite_id) {
             entry.redeemed = Some(Redeemed { node: id, public_key: public_key.to_owned() });
+            // From now on, the members call the node's own key.
+            entry.endpoint = None;
         }
         Ok(())
     }

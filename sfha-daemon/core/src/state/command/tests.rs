@@ -66,6 +66,7 @@ fn the_refusal_of_an_invite_lists_the_open_ones() {
         public_key: format!("once {id}"),
         ip: None,
         expires: 100,
+        endpoint: None,
         initiator: 1,
     };
     let node = state.nodes[&1].clone();
@@ -93,6 +94,7 @@ fn without_a_mesh_a_node_keeps_its_own_address() {
         public_key: format!("once {id}"),
         ip: ip.map(|ip| ip.parse().unwrap()),
         expires: 100,
+        endpoint: None,
         initiator: 1,
     };
     let join = |id: &str, key: &str, address: Option<&str>| Command::AddNode {
@@ -131,6 +133,7 @@ fn an_invite_admits_one_key_once_before_it_expires() {
         public_key: "once".into(),
         ip: None,
         expires: 100,
+        endpoint: None,
         initiator: 1,
     };
     let join = |key: &str, now| Command::AddNode {
@@ -180,6 +183,7 @@ fn the_name_and_address_of_a_removed_node_are_reused_but_not_its_id() {
             public_key: format!("once-{id}"),
             ip: Some([10, 100, 0, 2].into()),
             expires: 100,
+            endpoint: None,
             initiator: 1,
         };
         state.apply(&invite).unwrap();
@@ -197,6 +201,7 @@ fn the_name_and_address_of_a_removed_node_are_reused_but_not_its_id() {
             public_key: "once".into(),
             ip: None,
             expires: 100,
+            endpoint: None,
             initiator: state.node_id("n2").unwrap(),
         };
         state.apply(&own).unwrap();
@@ -248,6 +253,7 @@ fn command() -> impl Strategy<Value = Command> {
             public_key: format!("once{id}"),
             ip: ip.map(|last| [10, 100, 0, last].into()),
             expires: 100,
+            endpoint: None,
             initiator: 1,
         }),
         small.clone().prop_map(|id| Command::RevokeInvite { id: format!("i{id}") }),

@@ -118,6 +118,7 @@ fn a_key_has_one_owner() {
         public_key: key(byte),
         ip: None,
         expires: 100,
+        endpoint: None,
         initiator: 1,
     };
     state.apply(&invite("i", 7)).unwrap();
@@ -150,7 +151,14 @@ fn a_commit_deletes_the_nodes_open_invites() {
     let mut state = cluster();
     for (id, initiator) in [("mine", 2), ("used", 2), ("theirs", 1)] {
         let public_key = key(id.len() as u8 + 20);
-        let add = Command::AddInvite { id: id.into(), public_key, ip: None, expires: 100, initiator };
+        let add = Command::AddInvite {
+            id: id.into(),
+            public_key,
+            ip: None,
+            expires: 100,
+            endpoint: None,
+            initiator,
+        };
         state.apply(&add).unwrap();
     }
     let join = Command::AddNode {

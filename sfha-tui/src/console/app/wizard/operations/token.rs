@@ -29,7 +29,8 @@ pub static OPERATION: Operation = Operation {
         vec![(Tone::Plain, t!("plan-token", time = time)), (Tone::Warn, t!("plan-token-secret"))]
     },
     request: |_, wizard| {
-        call(method::MESH_TOKEN, TokenParams { expires_s: expires_s(wizard), ip: wizard.value(Name::MeshIp) })
+        let ip = wizard.value(Name::MeshIp);
+        call(method::MESH_TOKEN, TokenParams { expires_s: expires_s(wizard), ip, endpoint: None })
     },
     token: |result| serde_json::from_value(result.clone()).ok(),
     ..Operation::DEFAULT
