@@ -221,7 +221,12 @@ fn remedy(service: &ServiceStatus, copy: &CopyStatus) -> Option<String> {
         && service.holder.is_some()
         && !matches!(
             problem_code(copy),
-            Some(DriverProblem::NoLocale | DriverProblem::Upgrading | DriverProblem::LocalOnly)
+            Some(
+                DriverProblem::NoLocale
+                    | DriverProblem::Upgrading
+                    | DriverProblem::LocalOnly
+                    | DriverProblem::DiskStalled
+            )
         )
         && (service.folders.is_empty() || matches!(problem_code(copy), Some(DriverProblem::Other(_))));
     match copy.state {
