@@ -374,6 +374,7 @@ start-remedy-service = { $problem ->
        *[other] Fix the cause that “sfha service logs { $name }” shows
     }, then: sfha service cleanup { $name }
 moving = Moving: once the new node is ready, the services stop, then start there…
+moved-from-failed-disk = { $name } has left { $node } as after a failure, so it may lack its last writes. Once that disk works again, { $node } keeps those that reached it: sfha volume list
 failover-node = { $node } is a node, not a VIP or a service.
 failover-node-next = To move to it: sfha failover --to { $node }. To empty it: sfha failover --from { $node }
 service-at-boot = systemd no longer starts { $unit } at boot: sfha does, on one node.

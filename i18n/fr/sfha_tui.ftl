@@ -390,6 +390,7 @@ start-remedy-service = { $problem ->
        *[other] Corrigez la cause indiquée par « sfha service logs { $name } »
     }, puis : sfha service cleanup { $name }
 moving = Bascule en cours : dès que le nouveau nœud est prêt, les services s’arrêtent, puis y redémarrent…
+moved-from-failed-disk = { $name } a quitté { $node } comme après une panne : ses dernières écritures peuvent manquer. Au retour de ce disque, { $node } conserve celles qui y sont arrivées : sfha volume list
 failover-node = { $node } est un nœud, pas une VIP ni un service.
 failover-node-next = Vers ce nœud : sfha failover --to { $node }. Pour le vider : sfha failover --from { $node }
 service-at-boot = systemd ne lance plus { $unit } au démarrage : sfha s’en charge, sur un seul nœud.

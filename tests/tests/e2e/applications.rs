@@ -72,7 +72,7 @@ fn leave_a_stalled_disk(application: Application) {
     let moved = first
         .exec_within(3 * MAX_WAIT, &["sfha", "--lang", "en", "failover", "app", "--to", "node3"])
         .unwrap();
-    assert!(moved.stderr.contains("dmesg"), "{moved:?}");
+    assert!(moved.stderr.contains("dmesg") && moved.stderr.contains("may lack its last writes"), "{moved:?}");
     wait_service(cluster, 1, "the disk's name", |it| it.copies[0].problem == Some("disk-stalled".into()))
         .unwrap();
     assert_ne!(wait_in_sync(cluster, &[1, 2]).unwrap(), 0);

@@ -37,12 +37,7 @@ pub async fn failover(global: &Global, params: FailoverParams) -> Result<(), Pro
     if ask::asks(global) {
         confirm(global, &params).await?;
     }
-    let begun = Instant::now();
-    let outcome = explained(global, move_when_caught_up(global, &params)).await;
-    if begun.elapsed() > PROGRESS_DELAY && !global.json {
-        note_failed_disks(global, &params).await;
-    }
-    let mut done: FailoverDone = match outcome {
+    let mut done: FailoverDone = match explained(global, move_when_caught_up(global, &params)).await {
         Ok(done) => done,
         Err(problem) if problem.is(ErrorCode::StopFailed) => {
             return Err(with_remains(global, problem).await);
@@ -92,28 +87,38 @@ async fn move_when_caught_up(global: &Global, params: &FailoverParams) -> Result
     }
 }
 
-/// A service may have left such a disk by itself while its move was waiting, and then without its last writes.
-async fn note_failed_disks(global: &Global, params: &FailoverParams) {
-    let services = status(global).await.map(|status| status.services).unwrap_or_default();
-    let has_failed = |copy: &CopyStatus| {
-        matches!(copy.problem, Some(DriverProblem::DiskStalled | DriverProblem::DiskError))
-    };
-    let is_meant = |it: &&ServiceStatus| params.names.is_empty() || params.names.contains(&it.name);
-    for service in services.iter().filter(is_meant).filter(|it| it.copies.iter().any(has_failed)) {
-        paint::err(Paint::stderr().lines(&words::copies::lines(service, Timestamp::now())).trim_end());
-    }
-}
-
-/// Waits for a move, with a note if it takes long.
+/// Waits for a move, with a note if it takes long, and another if a holder's disk is the cause.
 async fn explained<T>(global: &Global, moving: impl Future<Output = T>) -> T {
     let mut moving = std::pin::pin!(moving);
     if let Ok(done) = tokio::time::timeout(PROGRESS_DELAY, &mut moving).await {
         return done;
     }
-    if !global.json {
-        paint::err(&t!("moving"));
+    if global.json {
+        return moving.await;
     }
-    moving.await
+    paint::err(&t!("moving"));
+    let services = async || status(global).await.map(|status| status.services).unwrap_or_default();
+    let (before, done) = tokio::join!(services(), moving);
+    for service in services().await {
+        let holder = before.iter().find(|it| it.name == service.name).and_then(|it| it.holder.as_deref());
+        failed_disk(&service, holder).into_iter().for_each(super::note);
+    }
+    done
+}
+
+/// A service leaves the failed disk of its `holder` without a last snapshot, also if an operator has asked for the move.
+fn failed_disk(service: &ServiceStatus, holder: Option<&str>) -> Vec<words::Sentence> {
+    let has_failed = |copy: &&CopyStatus| {
+        holder == Some(&copy.node)
+            && matches!(copy.problem, Some(DriverProblem::DiskStalled | DriverProblem::DiskError))
+    };
+    let Some(copy) = service.copies.iter().find(has_failed) else { return Vec::new() };
+    let mut lines = vec![words::copies::line(service, copy, Timestamp::now())];
+    if service.holder.as_deref() != holder && !service.folders.is_empty() {
+        let (name, node) = (service.name.as_str(), copy.node.as_str());
+        lines.push((words::Tone::Bad, t!("moved-from-failed-disk", name = name, node = node)));
+    }
+    lines
 }
 
 /// Adds what a failed stop has left, and what to do.
