@@ -1,6 +1,5 @@
 //! The settings of the mesh.
 
-use sfha_proto::compat::Feature;
 use sfha_proto::message::{AutoRemoveParams, EndpointParams, HostsParams, MtuParams};
 
 use super::*;
@@ -25,21 +24,14 @@ pub static ENDPOINT: Operation = Operation {
     offered: has_mesh,
     fields: |app, _| {
         let now = app.feed.mesh.as_ref().and_then(|mesh| mesh.endpoint.as_deref());
-        let endpoint = Field::text(Name::Endpoint, t!("field-endpoint"), t!("hint-new-endpoint"));
-        let mut fields = vec![endpoint.filled(now.unwrap_or_default())];
-        // An older daemon would ignore the answer, and change its own endpoint.
-        if app.feed.status.as_ref().is_some_and(|status| Feature::NamedEndpoints.is_in(&status.version)) {
-            let mut choices = vec![Choice { value: None, label: t!("choice-this-node") }];
-            let others = app.feed.mesh.iter().flat_map(|mesh| &mesh.peers).filter(|peer| peer.member);
-            choices.extend(names(others.map(|peer| peer.name.clone())));
-            fields.push(Field::choice(Name::Node, t!("field-node"), t!("hint-choice"), choices, None));
-        }
-        fields
+        vec![
+            Field::text(Name::Endpoint, t!("field-endpoint"), t!("hint-new-endpoint"))
+                .filled(now.unwrap_or_default()),
+        ]
     },
     plan: |_, wizard| vec![(Tone::Warn, t!("plan-endpoint", endpoint = wizard.text(Name::Endpoint)))],
     request: |_, wizard| {
-        let (endpoint, node) = (wizard.text(Name::Endpoint), wizard.value(Name::Node));
-        call(method::MESH_SET_ENDPOINT, EndpointParams { endpoint, node })
+        call(method::MESH_SET_ENDPOINT, EndpointParams { endpoint: wizard.text(Name::Endpoint), node: None })
     },
     outcome: |wizard, _| vec![t!("done-endpoint", endpoint = wizard.text(Name::Endpoint))],
     ..Operation::DEFAULT
