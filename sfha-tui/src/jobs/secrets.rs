@@ -11,8 +11,8 @@ use crate::text::problem::Problem;
 use crate::text::t;
 use crate::text::words::{Sentence, Tone};
 
-/// The daemon waits for a renewal that is under way, and then for its own.
-const SECRETS_TIMEOUT: Duration = Duration::from_secs(70);
+/// The daemon waits for a renewal that is under way, then for its own, and then for the ring.
+const SECRETS_TIMEOUT: Duration = Duration::from_secs(85);
 
 pub async fn renew(session: &Session) -> Result<(SecretsRotated, Vec<Sentence>), Problem> {
     let done: SecretsRotated = session.call(method::ROTATE_SECRETS, &json!({}), SECRETS_TIMEOUT).await?;

@@ -125,6 +125,14 @@ fn a_renewal_ends_well_after_a_power_cut_in_any_stage_and_reaches_nodes_that_wer
         assert_renewed(cluster, &all, &mut used);
     }
 
+    // A node that loses its place in the ring during the renewal is not away.
+    let crash =
+        r#"until [[ $(</var/lib/sfha/state.json) == *'"writing"'* ]]; do :; done; pkill -KILL -x corosync"#;
+    let mut crashed = cluster.node(2).spawn(&["bash", "-c", crash]).unwrap();
+    assert_eq!(cluster.ask::<SecretsRotated>(0, &["rotate-secrets"]).unwrap().away, [""; 0]);
+    assert_eq!(crashed.wait(MAX_WAIT).unwrap(), Some(0));
+    assert_renewed(cluster, &all, &mut used);
+
     cluster.node(2).unplug().unwrap();
     cluster.wait_in_step(&[0, 1], MAX_WAIT).unwrap();
     assert_eq!(cluster.ask::<SecretsRotated>(0, &["rotate-secrets"]).unwrap().away, ["node3"]);
