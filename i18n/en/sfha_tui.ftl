@@ -3785,6 +3785,10 @@ volume-wear = Each node writes up to { $bytes } a day to its disk.{ $interval ->
         [no-value] {""}
        *[other] {" "}To spare an SSD, set replicas.interval to { $interval } in config.yml; a failure then loses that much.
     }
+volume-outdated-layout = On { $nodes }, the volume has an older layout, which writes more and slows databases down. { $role ->
+        [primary] To convert it, move the service first, and then run:
+       *[replica] To convert a copy:
+    } sfha service rebuild { $name } { $node }
 plan-volume-time = At { $rate }, that takes about { $copy }. The application then restarts, with a pause of about { $stop }; large files that keep changing make it longer.
 transfer = { $bytes } of { $total }, { $rate }, about { $time } left.
 volume-run-stale = { $node } has no copy of { $name } that is known to be up to date, so the program was not run.

@@ -3800,6 +3800,10 @@ volume-wear = Chaque nœud écrit jusqu’à { $bytes } par jour sur son disque.
         [no-value] {""}
        *[other] {" "}Pour ménager un SSD, réglez replicas.interval sur { $interval } dans config.yml ; une panne fera perdre autant.
     }
+volume-outdated-layout = Sur { $nodes }, le volume a une ancienne disposition, qui écrit davantage et ralentit les bases de données. { $role ->
+        [primary] Pour le convertir, basculez d’abord le service, puis lancez :
+       *[replica] Pour convertir une copie :
+    } sfha service rebuild { $name } { $node }
 plan-volume-time = À { $rate }, comptez environ { $copy }. L’application redémarre ensuite, après une pause d’environ { $stop } ; de gros fichiers modifiés sans cesse l’allongent.
 transfer = { $bytes } sur { $total }, { $rate }, encore { $time } environ.
 volume-run-stale = { $node } n’a pas de copie de { $name } reconnue à jour : le programme n’a pas été lancé.

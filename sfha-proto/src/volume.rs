@@ -31,6 +31,9 @@ pub struct VolumeStatus {
     /// That wear is high, and this `interval` would lower it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub advised_interval_ms: Option<u64>,
+    /// This copy writes more than a new one would, and syncs more slowly. `service rebuild` converts it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub outdated_layout: bool,
     /// This primary is copying a new folder into the volume.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub precopy: Option<Transfer>,

@@ -102,7 +102,7 @@ fn pass_storage_tests(series: &str) {
     let newest = built.max_by_key(|it| it.metadata().unwrap().modified().unwrap()).unwrap();
     let guest = Guest::new("guest", None).unwrap().with_kernel(series).unwrap();
     let script = "modprobe -a loop crc32c_generic btrfs xfs ext4; uname -r
-        $0 --ignored --nocapture streams:: half_empty almost_full failed_while_idle host_has_room stalled an_added_folder";
+        $0 --ignored --nocapture streams:: half_empty almost_full failed_while_idle host_has_room stalled an_added_folder scattered large_layout";
     pass(&guest, &["sh", "-c", script, &guest.install(&newest.path()).unwrap()], GUEST_TIMEOUT);
 }
 

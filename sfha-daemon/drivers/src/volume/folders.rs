@@ -22,16 +22,18 @@ pub struct Mount {
     pub point: PathBuf,
     pub source: String,
     pub is_writable: bool,
+    /// Those of its file system.
+    pub options: String,
 }
 
 /// `process` is its folder in `/proc`.
 pub fn mounts_of(process: &Path) -> Vec<Mount> {
     let read = |line: &str| {
-        let (fields, source) =
-            (Vec::from_iter(line.split(' ')), line.split_once(" - ")?.1.split(' ').nth(1)?);
+        let (fields, mut rest) = (Vec::from_iter(line.split(' ')), line.split_once(" - ")?.1.split(' '));
+        let (source, options) = (rest.nth(1)?.to_owned(), rest.next().unwrap_or_default().to_owned());
         let point = fields.get(4)?.replace("\\040", " ").replace("\\134", "\\").into();
         let is_writable = fields.get(5)?.starts_with("rw");
-        Some(Mount { device: fields[2].to_owned(), point, source: source.to_owned(), is_writable })
+        Some(Mount { device: fields[2].to_owned(), point, source, is_writable, options })
     };
     system::read(&process.join("mountinfo")).unwrap_or_default().lines().filter_map(read).collect()
 }

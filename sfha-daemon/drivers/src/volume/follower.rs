@@ -17,7 +17,6 @@ use super::report::problem;
 use super::store::{Store, lock};
 use super::{digest, image, layout, room, spool, stream};
 use crate::plan::volume::copy::{self, Rebuild};
-use crate::plan::volume::layout::LARGE_BYTES;
 use crate::plan::volume::memory::Chore;
 use crate::plan::volume::stream::{Offer, Want};
 use crate::plan::volume::{cleanup, primary};
@@ -115,10 +114,7 @@ pub fn rebuild(store: &Store, source: Source, replace: bool, progress: &dyn Fn(u
     loop {
         let mut offer = ask(store, &mut link)?;
         let size = store.image.size()?;
-        if size >= LARGE_BYTES
-            && layout::held_back(store.top())? == 0
-            && copy::may_start_over(&store.writer(), &offer, replace)
-        {
+        if layout::is_outdated(store.top(), size)? && copy::may_start_over(&store.writer(), &offer, replace) {
             let freed = if store.state().newest().is_none() { store.image.allocated() } else { 0 };
             if image::room(&store.image.file) + freed >= image::length_for(size) {
                 return Ok(Rebuilt::NeedsImage(size));

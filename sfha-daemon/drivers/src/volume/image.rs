@@ -180,6 +180,12 @@ impl Image {
                 "",
             )?;
         }
+        // With mixed chunks, Linux can fail to replay its log after a power cut, and then mounts nothing.
+        // Without the log, each `fsync` commits the whole file system.
+        let has_log = mount_on(&self.top).is_some_and(|it| !it.options.contains("notreelog"));
+        if has_log && !self.is_broken() && layout::is_mixed(&self.top)? {
+            output(Command::new("mount").args(["-o", "remount,notreelog"]).arg(&self.top), "")?;
+        }
         if has_kernel(MIN_KERNEL_FOR_DIRECT_IO)? {
             // Otherwise all data is cached twice. Some file systems refuse it.
             let _ = Device::of(&self.top)?.set("--direct-io=on");

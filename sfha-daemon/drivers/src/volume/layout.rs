@@ -8,11 +8,20 @@ use rustix::fs::statvfs;
 
 use super::device::Device;
 use crate::btrfs;
-use crate::plan::volume::layout::{Allocation, HELD_BACK_BYTES, Repair};
+use crate::plan::volume::layout::{Allocation, HELD_BACK_BYTES, LARGE_BYTES, Repair};
 use crate::system::output;
 
+pub fn is_mixed(top: &Path) -> Result<bool> {
+    Ok(btrfs::chunks(top)?.is_none())
+}
+
+/// Whether a new image of that size would have a better layout.
+pub fn is_outdated(top: &Path, size: u64) -> Result<bool> {
+    Ok(size >= LARGE_BYTES && is_mixed(top)?)
+}
+
 pub fn held_back(top: &Path) -> Result<u64> {
-    Ok(btrfs::chunks(top)?.map_or(0, |_| HELD_BACK_BYTES))
+    Ok(if is_mixed(top)? { 0 } else { HELD_BACK_BYTES })
 }
 
 pub fn resize(top: &Path, bytes: u64) -> Result<()> {

@@ -9,6 +9,7 @@ use sfha_core::driver::{MAX_KEPT, Position};
 use sfha_proto::replication::{CopyWarning, CopyWarningCode as Code, DriverProblem};
 use sfha_proto::volume::VolumeStatus;
 
+use super::layout;
 use super::reserve::{Space, is_full};
 use super::store::Store;
 use crate::btrfs;
@@ -57,6 +58,7 @@ pub fn position(store: &Store, is_restarting: bool) -> Result<Position> {
         before_crashes: state.before_crashes().map(Snapshot::label).collect(),
         written_bytes_per_day: wear,
         advised_interval_ms: wear.and_then(|it| advised_interval_ms(it, store.settings().volume.interval_ms)),
+        outdated_layout: layout::is_outdated(store.top(), space.size)?,
         precopy: store.precopy.of_added_folders(),
         editable: state.live == Live::Editable,
         snapshots: state.history().iter().map(Snapshot::label).collect(),

@@ -105,3 +105,28 @@ fn the_flush_before_a_move_gives_the_copy_of_an_idle_volume_something_to_write()
     second.catch_up_with(&first);
     assert!(second.position().stored > before);
 }
+
+/// Databases write like this. Only the first size has mixed chunks.
+#[test]
+#[ignore = "needs root"]
+fn synced_writes_into_scattered_reservations_survive_a_power_cut() {
+    for megabytes in [1000, 1024] {
+        let [unit, _] = Unit::pair();
+        unit.add_disk("xfs", "4G");
+        unit.megabytes.set(megabytes);
+        unit.import("true");
+        unit.lead(1);
+        // No snapshot may commit the writes, or keep the deleted files.
+        unit.in_folder(&format!(
+            "pkill -STOP -x sfhad
+            seq -f 'falloc %.0f' 0 4096 16384000 | sed 's/$/ 4k/' | xfs_io -f file; sync -f .
+            seq -f 'fpunch %.0f' 0 8192 16384000 | sed 's/$/ 4k/' | xfs_io file; sync -f .; sync -f .
+            printf synced | dd of=file bs=4k seek=3001 conv=notrunc,sync,fsync status=none
+            cp --reflink {TOP}.img {TOP}.cut"
+        ));
+        unit.restart();
+        unit.host.sh(&format!("umount -l /srv/app {TOP}; mv {TOP}.cut {TOP}.img"));
+        unit.lead(2);
+        assert_eq!(unit.in_folder("tail -c +$((3001 * 4096 + 1)) file | head -c 6"), "synced", "{megabytes}");
+    }
+}

@@ -31,7 +31,7 @@ fn an_almost_full_volume_only_gives_up_the_snapshot_that_holds_a_deleted_file() 
 #[ignore = "needs root"]
 fn a_volume_grows_by_itself_as_far_as_its_smallest_host_allows() {
     let [first, second] = Unit::pair();
-    for (unit, size) in [(&first, "9G"), (&second, "4G")] {
+    for (unit, size) in [(&first, "9G"), (&second, "4608M")] {
         unit.add_disk("xfs", size);
         unit.megabytes.set(2048);
         unit.auto_grow.set(true);
@@ -65,7 +65,8 @@ fn a_large_volume_without_room_for_metadata_still_stops_and_recovers() {
 
 fn fill_and_half_empty(with_small_files: bool) {
     let [unit, _] = Unit::pair();
-    unit.format_as_large(1024);
+    unit.add_disk("xfs", "9G");
+    unit.megabytes.set(1024);
     unit.import("true");
     unit.lead(1);
     let create =
@@ -91,12 +92,15 @@ fn a_rebuild_on_request_gives_a_grown_copy_the_large_layout() {
     first.import("echo data >file");
     first.lead(1);
     assert_eq!(second.rebuild(false), Done);
-    second.megabytes.set(4096);
-    wait_for(4 << 30, || second.position().volume.unwrap().size_bytes);
+    let is_outdated = || second.position().volume.unwrap().outdated_layout;
+    assert!(!is_outdated());
+    second.megabytes.set(1024);
+    wait_for(true, is_outdated);
     assert_eq!([second.rebuild(false), second.rebuild(true)], [Done, Failed(Incomplete)]);
     second.restart();
     assert_eq!([second.rebuild(true), second.rebuild(true)], [Done, Done]);
     second.take_over_from(&first);
+    assert!(!is_outdated());
     second.in_folder(&format!(
         "grep data file; btrfs filesystem df . | grep ^Metadata; ls {TOP}.img.sfha-old-*"
     ));

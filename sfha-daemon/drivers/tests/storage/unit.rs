@@ -96,16 +96,6 @@ impl Unit {
         self.host.sh(&format!("cd /var/lib; truncate -s {size} disk; mkfs.{file_system} -q disk; mount --mkdir disk sfha-volumes"));
     }
 
-    /// Creates a small volume with the layout of a large one.
-    pub fn format_as_large(&self, megabytes: u64) {
-        self.add_disk("xfs", "9G");
-        self.megabytes.set(megabytes);
-        self.host.sh(&format!(
-            "fallocate -l {}M {TOP}.img; mkfs.btrfs -qK -n 4096 -m single -b {megabytes}M {TOP}.img",
-            megabytes + 512
-        ));
-    }
-
     pub fn import(&self, script: &str) {
         self.host.sh("mkdir /srv/app");
         self.in_folder(script);

@@ -5,13 +5,14 @@
 //! so a part of the image is held back from the file system.
 
 /// From this size on, a new volume has separate chunks.
-pub const LARGE_BYTES: u64 = 4 << 30;
+pub const LARGE_BYTES: u64 = 1 << 30;
 
 pub const HELD_BACK_BYTES: u64 = 512 << 20;
 
 /// With less than this, room counts as used up.
 const LOW_BYTES: u64 = 128 << 20;
 
+/// No chunk is larger than a tenth of its file system.
 const METADATA_CHUNK_BYTES: u64 = 256 << 20;
 
 #[derive(Debug, Clone, Copy, Default)]
@@ -68,7 +69,7 @@ impl Allocation {
         } else if is_short(self.metadata) && self.data.free() > (self.size / 5).min(2 << 30) {
             Some(Repair::RepackData(self.data.above_average()))
         } else if is_short(self.data)
-            && self.metadata.free() > (3 * METADATA_CHUNK_BYTES).max(self.metadata.used)
+            && self.metadata.free() > (3 * METADATA_CHUNK_BYTES.min(self.size / 10)).max(self.metadata.used)
         {
             Some(Repair::RepackMetadata(self.metadata.above_average()))
         } else {
@@ -99,5 +100,8 @@ mod tests {
             assert_eq!(found.repair(None), repair);
             assert_eq!(found.repair(Some(&found)), repair.filter(|it| *it == TakeBack));
         }
+        let (data, metadata) = (chunks((490, 500)), chunks((20, 500)));
+        let smallest = Allocation { size: LARGE_BYTES, lent: 0, data, metadata };
+        assert_eq!(smallest.repair(None), Some(RepackMetadata(52)));
     }
 }
