@@ -84,6 +84,8 @@ pub enum Feature {
     GrowingVolumes,
     /// It calls a new node at the endpoint of its token, and sets the endpoint of another node.
     NamedEndpoints,
+    /// After an absence, it takes nothing before it has met the daemons of most nodes.
+    CautiousReturn,
 }
 
 impl Feature {
@@ -126,7 +128,8 @@ impl Feature {
             | Self::LastPrimaries
             | Self::Operations
             | Self::GrowingVolumes
-            | Self::NamedEndpoints => Release::V0_5,
+            | Self::NamedEndpoints
+            | Self::CautiousReturn => Release::V0_5,
         }
     }
 

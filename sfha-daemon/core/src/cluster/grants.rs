@@ -72,6 +72,7 @@ impl Grants {
         cx.membership.standing() == Standing::Take
             && self.fencing.watchdog_is_known(cx)
             && self.fencing.is_return_written()
+            && !cx.membership.may_have_missed_its_record(cx)
             && !fencing::awaits_power_off(cx.state, cx.me)
     }
 

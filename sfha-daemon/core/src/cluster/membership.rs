@@ -37,6 +37,8 @@ pub(crate) struct Membership {
     pub(crate) rounds: Rounds,
     pub(crate) leaving: Leaving,
     pub(crate) lease: lease::Lease,
+    /// This node has been in no doubt about its quorum since it last agreed with the daemons of most nodes.
+    has_met_most_daemons: bool,
 }
 
 /// What the log and the grants read of the floors below them.

@@ -68,7 +68,7 @@ struct Offer {
 }
 
 /// A device gives no timed promise, and of two nodes the only other voter is the rival.
-fn can_lease(cx: &NodeContext<'_>) -> bool {
+pub(super) fn can_lease(cx: &NodeContext<'_>) -> bool {
     cx.state.nodes.len() > 2 && cx.state.corosync.qdevice.is_none()
 }
 

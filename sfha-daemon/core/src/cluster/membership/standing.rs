@@ -1,6 +1,7 @@
 //! What this node may do with resources, from all that it knows of its ring and its group.
 
 use super::Membership;
+use super::lease::can_lease;
 use crate::cluster::local_state::NodeContext;
 use crate::cluster::outbox::Outbox;
 use crate::time::Time;
@@ -98,6 +99,16 @@ impl Membership {
         self.is_operational() && self.rounds.is_established()
     }
 
+    /// The others may have recorded that this node holds nothing, and would then not wait for it. Corosync alone can give it
+    /// quorum again, but only their daemons can tell it.
+    pub(crate) fn may_have_missed_its_record(&self, cx: &NodeContext<'_>) -> bool {
+        can_lease(cx) && !self.has_met_most_daemons && !self.has_most_daemons(cx)
+    }
+
+    fn has_most_daemons(&self, cx: &NodeContext<'_>) -> bool {
+        self.is_operational() && self.daemons().len() > cx.state.nodes.len() / 2
+    }
+
     /// Follows the passing of time. Returns whether this node has to step out.
     pub(crate) fn review_standing(
         &mut self,
@@ -106,6 +117,8 @@ impl Membership {
         out: &mut Outbox,
         now: Time,
     ) -> bool {
+        self.has_met_most_daemons &= self.is_quorate_throughout() && self.group.has_passed_ring_check();
+        self.has_met_most_daemons |= self.has_most_daemons(cx);
         self.stepping_out.end_eviction(cx, now);
         self.follow_own_removal(cx, out, now);
         self.check_leaving_timeout(now);

@@ -45,6 +45,9 @@ impl View<'_> {
                 wait_for(WaitCause::NodeMayStillRunIt, Some(self.state.node_name(node)))
             }
             Err(Gate::Fencing) | Ok((_, Basis::Fenced)) => wait_for(WaitCause::Fencing, lost),
+            Ok(_) if self.membership.may_have_missed_its_record(self) => {
+                wait_for(WaitCause::NodeRecord, Some(self.state.node_name(self.me)))
+            }
             Ok((at, basis)) => {
                 let why = if self.ledger.all_have(Feature::Guard) {
                     LongerWait::NotCovered
