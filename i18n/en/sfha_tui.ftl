@@ -302,6 +302,7 @@ safety-levels = { $count ->
         [one] with { $count } fencing level
        *[other] with { $count } fencing levels
     }
+safety-needs-quorum = a lease does not suffice until all nodes are back
 safety-third-vote = with a third vote
 safety-no-third-vote = without a third vote
 safety-casting-vote = with a tie-breaker

@@ -307,6 +307,7 @@ safety-levels = { $count ->
         [one] fencing à { $count } niveau
        *[other] fencing à { $count } niveaux
     }
+safety-needs-quorum = le bail ne suffit pas avant le retour de tous les nœuds
 safety-third-vote = avec troisième vote
 safety-no-third-vote = sans troisième vote
 safety-casting-vote = avec vote de départage

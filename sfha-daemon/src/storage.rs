@@ -6,7 +6,7 @@ pub mod corosync_conf;
 pub mod files;
 pub mod hosts_file;
 pub mod keyring;
-pub mod last_leases;
+pub mod remembered;
 pub mod leaving;
 pub mod mesh_file;
 pub mod node_files;

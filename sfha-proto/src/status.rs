@@ -152,6 +152,21 @@ pub struct QuorumStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("nullable" = true))]
     pub device: Option<QuorumDevice>,
+    /// What a node needs to keep its resources. Absent before 0.5.0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub holds_by: Option<HoldRule>,
+}
+
+crate::code::codes! {
+    /// What a node needs to keep its resources.
+    HoldRule {
+        /// The cluster has fewer than three nodes, a quorum device, or a member that is older than 0.4.0.
+        Quorum = "quorum",
+        /// A missing node may be older than 0.4.0.
+        QuorumAndLease = "quorum-and-lease",
+        /// A majority has answered it recently, whatever Corosync reports.
+        Lease = "lease",
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -201,6 +201,8 @@ pub enum Event {
     LeftBehind { name: String, service: Box<Service> },
     /// What the last [`StoreLeases`](crate::Action::StoreLeases) has written. Sent before `Connected`.
     LastLeases { leases: UnitLeases },
+    /// What the last [`StoreUpgraded`](crate::Action::StoreUpgraded) has written. Sent before `Connected`.
+    Upgraded { nodes: BTreeSet<NodeId> },
     /// This node was restored from a backup, and no [`EndRestore`](crate::Action::EndRestore) has followed. Sent before
     /// `Connected`.
     Restored,

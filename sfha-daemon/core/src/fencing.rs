@@ -450,9 +450,11 @@ impl<'a> FencingView<'a> {
     /// without quorum, when the state may be old, and for members, which release their resources when asked.
     #[must_use]
     pub fn is_harmless(&self, node: NodeId) -> bool {
-        if !self.own.group.quorate || self.own.group.members.contains(&node) {
-            return false;
-        }
+        self.own.group.quorate && !self.own.group.members.contains(&node) && self.is_recorded_harmless(node)
+    }
+
+    /// The state says so, and this node has not met that one since. It needs no quorum.
+    pub(crate) fn is_recorded_harmless(&self, node: NodeId) -> bool {
         match self.state.records.get(&node) {
             Some(record) => {
                 matches!(record.phase, Phase::Fenced(_)) && !self.own.is_outdated(node, record.episode)

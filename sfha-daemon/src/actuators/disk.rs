@@ -1,21 +1,25 @@
-//! Writes the replicated state and the last leases, in order, off the event loop.
+//! Writes the replicated state and what this node remembers, in order, off the event loop.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 use sfha_core::agreement::leases::UnitLeases;
 use sfha_core::{ActionId, ClusterState, Event, NodeId};
 use tokio::sync::{mpsc, watch};
 use tracing::{error, warn};
 
 use crate::storage::paths::Paths;
-use crate::storage::{files, last_leases, store};
+use crate::storage::{files, remembered, store};
 
 /// Queues states for the task.
 #[derive(Debug, Clone)]
 pub struct Disk {
     queue: mpsc::UnboundedSender<(ActionId, Arc<ClusterState>)>,
     leases: watch::Sender<UnitLeases>,
+    upgraded: watch::Sender<BTreeSet<NodeId>>,
     restored: PathBuf,
 }
 
@@ -23,8 +27,7 @@ impl Disk {
     /// Starts the task. If several states wait, it writes only the newest, which contains the changes of all.
     pub fn start(paths: Paths, me: NodeId, events: mpsc::UnboundedSender<Event>) -> Self {
         let restored = paths.restored();
-        let (leases, changes) = watch::channel(last_leases::load(&paths));
-        tokio::spawn(write_leases(paths.clone(), changes));
+        let (leases, upgraded) = (remember(paths.last_leases()), remember(paths.upgraded()));
         let (queue, mut orders) = mpsc::unbounded_channel::<(ActionId, Arc<ClusterState>)>();
         tokio::spawn(async move {
             let mut batch = Vec::new();
@@ -54,7 +57,7 @@ impl Disk {
                 }
             }
         });
-        Self { queue, leases, restored }
+        Self { queue, leases, upgraded, restored }
     }
 
     /// What was read at the start, or stored since.
@@ -66,6 +69,17 @@ impl Disk {
     /// Writes the leases in the background. No event reports the outcome.
     pub fn store_leases(&self, leases: UnitLeases) {
         self.leases.send_replace(leases);
+    }
+
+    /// As [`Self::last_leases`].
+    #[must_use]
+    pub fn upgraded(&self) -> BTreeSet<NodeId> {
+        self.upgraded.borrow().clone()
+    }
+
+    /// As [`Self::store_leases`].
+    pub fn store_upgraded(&self, nodes: BTreeSet<NodeId>) {
+        self.upgraded.send_replace(nodes);
     }
 
     /// Whether `sfha restore` has left its mark.
@@ -90,13 +104,19 @@ impl Disk {
     }
 }
 
-async fn write_leases(paths: Paths, mut changes: watch::Receiver<UnitLeases>) {
-    while changes.changed().await.is_ok() {
-        let (paths, leases) = (paths.clone(), changes.borrow_and_update().clone());
-        if let Ok(Err(failure)) =
-            tokio::task::spawn_blocking(move || last_leases::save(&paths, &leases)).await
-        {
-            warn!(%failure, "last leases not written");
+/// Reads the file, and writes each later value to it.
+fn remember<T>(path: PathBuf) -> watch::Sender<T>
+where
+    T: Serialize + DeserializeOwned + Default + Clone + Send + Sync + 'static,
+{
+    let (sender, mut changes) = watch::channel(remembered::load::<T>(&path));
+    tokio::spawn(async move {
+        while changes.changed().await.is_ok() {
+            let (path, value) = (path.clone(), changes.borrow_and_update().clone());
+            if let Err(failure) = files::off_loop(move || remembered::save(&path, &value)).await {
+                warn!(%failure, "the next cold start may be slower");
+            }
         }
-    }
+    });
+    sender
 }

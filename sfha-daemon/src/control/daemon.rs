@@ -228,7 +228,7 @@ fn blank_status(phase: Phase) -> ClusterStatus {
         version: env!("CARGO_PKG_VERSION").to_owned(),
         maintenance: false,
         maintenance_until: None,
-        quorum: QuorumStatus { quorate: false, votes: None, expected: None, needed: None, device: None },
+        quorum: QuorumStatus { quorate: false, votes: None, expected: None, needed: None, device: None, holds_by: None },
         leader: None,
         nodes: Vec::new(),
         vips: Vec::new(),

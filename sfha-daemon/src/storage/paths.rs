@@ -94,6 +94,8 @@ impl Paths {
         old_nodes: lib / "old-nodes.json",
         /// The units that the guard covered when they last ran.
         last_leases: lib / "last-leases.json",
+        /// The nodes that were last seen running a release with leases.
+        upgraded: lib / "upgraded.json",
         /// This node was restored from a backup, and its disk does not count yet.
         restored: lib / "restored",
         /// Past events.

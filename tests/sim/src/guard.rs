@@ -3,7 +3,6 @@
 //! Leases and guard outlive the daemon. The daemon writes a lease before it starts a unit, and renews it with its VIPs.
 //! After its death, `ExecStopPost=` renews leases while it stops the units, as long as Corosync reports quorum.
 
-use sfha_core::agreement::leases::UnitLeases;
 use sfha_core::config::resources::Service;
 use sfha_core::event::UnitState;
 use sfha_core::timing::{MAX_RENEWAL_DELAY, RENEWAL_INTERVAL, measured};
@@ -74,11 +73,11 @@ impl World {
     }
 
     /// A disk that is full or hangs keeps what it has.
-    pub(super) fn store_leases(&mut self, node: NodeId, leases: UnitLeases) {
+    pub(super) fn remember(&mut self, node: NodeId, write: impl FnOnce(&mut Machine)) {
         let now = self.now;
         let writes = |machine: &&mut Machine| now >= machine.disk_full.max(machine.hangs.disk);
         if let Some(machine) = self.machines.get_mut(&node).filter(writes) {
-            machine.last_leases = leases;
+            write(machine);
         }
     }
 

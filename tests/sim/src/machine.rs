@@ -91,6 +91,7 @@ pub struct Machine {
     pub disk: ClusterState,
     /// What else it reads.
     pub last_leases: UnitLeases,
+    pub upgraded: BTreeSet<NodeId>,
     /// Addresses that answer as long as there is power.
     pub addresses: BTreeMap<IpAddr, Address>,
     /// Units that a daemon started and that were not stopped.
@@ -226,6 +227,7 @@ impl Machine {
             power_loss: PowerLoss::default(),
             guard: Guard::default(),
             last_leases: UnitLeases::new(),
+            upgraded: BTreeSet::new(),
             version: Version::Current,
             died: BTreeMap::new(),
             daemon: None,

@@ -34,6 +34,12 @@ pub struct LeaseReport {
     pub nodes: BTreeSet<NodeId>,
     /// The nodes that are known to run a release with leases.
     pub upgraded: BTreeSet<NodeId>,
+    /// Those that were upgraded by its disk, which may be outdated.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub remembered: BTreeSet<NodeId>,
+    /// The missing nodes that were fenced, or are recorded as holding nothing.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub harmless: BTreeSet<NodeId>,
     /// The tickets that it names; `None` if it has held by quorum alone so far.
     pub tickets: Option<BTreeMap<NodeId, Ticket>>,
     /// The nodes that have not left its ring since its last round.
@@ -47,7 +53,7 @@ pub struct LeaseReport {
 /// What a round shows about a member's resources.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Verdict {
-    /// No majority can have closed it: it keeps what it owns, whatever any ledger says.
+    /// No majority can have closed it, or no missing node can act on that: it keeps what it owns, whatever any ledger says.
     Vouched,
     /// A missing node may have taken them.
     Closed,
@@ -73,9 +79,15 @@ pub fn verdict(node: NodeId, hellos: &BTreeMap<Member, Hello>) -> Verdict {
             None => closed.is_none() && own.stayed.contains(voter),
         }
     };
-    if own.nodes.iter().filter(admits).count() > own.nodes.len() / 2 {
+    let named = reports.values().flat_map(|report| &report.nodes);
+    let missing = Vec::from_iter(named.filter(|node| !reports.contains_key(node)));
+    // Such a node takes nothing before most disks have its return, and one of these members would know.
+    let is_harmless = |node: &&NodeId| reports.values().all(|report| report.harmless.contains(node));
+    let are_harmless = !missing.is_empty() && missing.iter().all(is_harmless);
+    let half = own.nodes.len() / 2;
+    if own.nodes.iter().filter(admits).count() > half || (are_harmless && reports.len() > half) {
         Verdict::Vouched
-    } else if reports.values().flat_map(|report| &report.nodes).all(|node| reports.contains_key(node)) {
+    } else if missing.is_empty() {
         Verdict::ByLedger
     } else {
         Verdict::Closed

@@ -394,7 +394,7 @@ impl Cluster {
     /// Ends the round if every member has sent its `Hello`.
     fn judge_round(&mut self, now: Time) {
         let Some((round, verdict, hellos)) = self.membership.rounds.finish() else { return };
-        self.membership.lease.merge(self.settings.me, &hellos);
+        self.membership.lease.merge(node_context!(self), &mut self.outbox, &hellos);
         self.grants.merge_hellos(group_context!(self), &hellos, now);
         self.local.handovers.new_ledger(round, hellos.values().all(|hello| hello.hands_over));
         let is_loss_accepted = self.log.restored.merge(&hellos, self.grants.ledger.oldest);

@@ -1,7 +1,7 @@
 //! The safety line: what the cluster still survives, and what protects it.
 
 use sfha_proto::safety::{CriticalSite, SiteCause};
-use sfha_proto::status::ClusterStatus;
+use sfha_proto::status::{ClusterStatus, HoldRule};
 
 use super::Tone;
 use crate::text::t;
@@ -34,7 +34,8 @@ pub fn line(status: &ClusterStatus) -> Option<(Tone, String)> {
         Some(true) if count > 0 => t!("survives-site", nodes = survives),
         _ => survives,
     };
-    let parts: Vec<String> = [survives, fencing].into_iter().chain(vote).collect();
+    let rule = (status.quorum.holds_by == Some(HoldRule::QuorumAndLease)).then(|| t!("safety-needs-quorum"));
+    let parts: Vec<String> = [survives, fencing].into_iter().chain(vote).chain(rule).collect();
     let tone = if safety.warnings.is_empty() { Tone::Good } else { Tone::Warn };
     Some((tone, parts.join(", ")))
 }
@@ -55,6 +56,16 @@ mod tests {
     use super::*;
     use crate::fixtures::fixture;
     use crate::text::i18n::{self, Lang};
+
+    #[test]
+    fn a_lease_that_does_not_suffice_is_named() {
+        let mut status = fixture("healthy");
+        let named = [HoldRule::Quorum, HoldRule::QuorumAndLease, HoldRule::Lease].map(|rule| {
+            status.quorum.holds_by = Some(rule);
+            line(&status).unwrap().1.contains(&t!("safety-needs-quorum"))
+        });
+        assert_eq!(named, [false, true, false]);
+    }
 
     #[test]
     fn the_loss_of_a_site_is_tolerated_or_the_site_is_named() {

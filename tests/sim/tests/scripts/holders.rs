@@ -1,6 +1,8 @@
 //! The holder's lease: no delay gives two holders, and one that a majority hears keeps serving.
 
+use sfha_core::NodeId;
 use sfha_core::timing::{MAX_OUTSIDE, Profile};
+use sfha_proto::status::HoldRule;
 use sfha_sim::script::Version;
 use sfha_sim::{Commit, Line};
 
@@ -155,9 +157,127 @@ fn the_last_other_daemon_may_stop_and_start() {
     }
 }
 
+fn restart_corosync(s: &mut Run, node: NodeId) {
+    s.crash_corosync(node);
+    s.throughout(secs(2), |s| s.holds(1, "vip"));
+    s.start_corosync(node);
+    s.throughout(secs(10), |s| s.holds(1, "vip"));
+}
+
 #[test]
-fn a_lease_of_the_ring_is_waited_for_by_new_daemons_and_beside_a_stopped_one() {
-    for started in [&[2, 3][..], &[2]] {
+fn the_corosync_of_the_last_other_node_may_restart() {
+    let fenced = cluster(3).fencing(Fencing::with(Drivers::Good));
+    let only_a_vip = || Script::nodes(3).leased().vip_on(1).seeds(3);
+    for script in [fenced, only_a_vip(), only_a_vip().profile(Profile::Wan)] {
+        script.run(|s| {
+            s.power_off(&[3]);
+            s.wait(secs(20));
+            restart_corosync(s, 2);
+        });
+    }
+}
+
+/// Node 3 knows nothing of its record.
+#[test]
+fn a_node_that_was_long_dead_takes_nothing_beside_a_corosync_without_a_daemon() {
+    for hidden in [secs(1), secs(3), secs(8), secs(14)] {
+        Script::nodes(3).leased().vip_on(1).seeds(3).run(|s| {
+            s.power_off(&[3]);
+            s.wait(secs(20));
+            s.stop_daemon(2);
+            s.isolate(&[1]);
+            s.power_on(3);
+            s.wait(hidden);
+            s.delay(Delay::Rings);
+            s.heal();
+            s.isolate(&[3]);
+            s.form_ring(&[1, 2]);
+            s.start_daemon(2);
+            s.within(secs(15), |s| s.holds(1, "vip") || s.holds(2, "vip"));
+            s.wait(secs(10));
+        });
+    }
+}
+
+#[test]
+fn a_node_that_was_long_frozen_takes_nothing_beside_a_corosync_without_a_daemon() {
+    Script::nodes(3).leased().vip_on(1).seeds(3).run(|s| {
+        s.freeze(3);
+        s.wait(secs(20));
+        s.stop_daemon(2);
+        s.delay(Delay::Rings);
+        s.isolate(&[1]);
+        s.thaw(3);
+        s.form_ring(&[2, 3]);
+        s.throughout(secs(14), |s| !s.holds(3, "vip"));
+        s.within(ms(1), |s| {
+            s.shows(3, |it| it.vips[0].waits_for.iter().any(|it| it.code == WaitCause::NodeRecord))
+        });
+        s.start_daemon(2);
+        s.within(secs(15), |s| s.holds(2, "vip") || s.holds(3, "vip"));
+    });
+}
+
+#[test]
+fn a_holder_that_has_missed_the_return_of_a_node_keeps_nothing_by_its_record() {
+    cluster(3).slow_stops().run(|s| {
+        s.power_off(&[3]);
+        s.wait(secs(30));
+        s.delay(Delay::Rings);
+        s.form_ring(&[1]);
+        s.power_on(3);
+        s.wait(secs(2));
+        s.form_ring(&[2, 3]);
+        s.until(|s| s.shows(2, |status| status.quorum.quorate));
+        s.break_paths(1, &[3]);
+        s.wait(MAX_OUTSIDE + ms(400));
+        s.form_ring(&[1, 2]);
+        s.within(ms(200), |s| !s.holds(1, "vip"));
+        s.wait(secs(5));
+    });
+}
+
+fn holds_by(s: &Run, rule: &HoldRule) -> bool {
+    s.shows(1, |status| status.quorum.holds_by.as_ref() == Some(rule))
+}
+
+fn start_cold_without_node_3(s: &mut Run) {
+    s.power_off(&[1, 2, 3]);
+    s.power_on(1);
+    s.power_on(2);
+    s.until(|s| s.is_served("vip"));
+    s.wait(secs(20));
+    s.move_to(1, "vip");
+    s.until(|s| s.holds(1, "vip"));
+    s.wait(secs(1));
+}
+
+#[test]
+fn the_lease_keeps_a_holder_after_a_cold_start_without_a_node() {
+    Script::nodes(3).leased().vip_on(1).seeds(3).run(|s| {
+        start_cold_without_node_3(s);
+        s.within(ms(1), |s| holds_by(s, &HoldRule::Lease));
+        restart_corosync(s, 1);
+    });
+}
+
+#[test]
+fn a_downgrade_that_one_member_has_missed_is_not_forgotten_in_a_cold_start() {
+    Script::nodes(3).leased().vip_on(2).seeds(3).run(|s| {
+        s.power_off(&[1]);
+        s.wait(secs(3));
+        s.stop_daemon(3);
+        s.install(3, Version::V0_3);
+        s.start_daemon(3);
+        s.wait(secs(3));
+        start_cold_without_node_3(s);
+        s.throughout(secs(1), |s| holds_by(s, &HoldRule::QuorumAndLease));
+    });
+}
+
+#[test]
+fn a_lease_of_the_ring_is_waited_for_by_new_daemons() {
+    for delay in [secs(0), secs(10)] {
         Script::nodes(3).leased().vip_on(1).seeds(3).run(|s| {
             s.stop_daemon(2);
             s.stop_daemon(3);
@@ -165,7 +285,9 @@ fn a_lease_of_the_ring_is_waited_for_by_new_daemons_and_beside_a_stopped_one() {
             s.delay(Delay::Rings);
             s.isolate(&[1]);
             s.form_ring(&[2, 3]);
-            started.iter().for_each(|node| s.start_daemon(*node));
+            s.start_daemon(2);
+            s.throughout(delay, |s| !s.holds(2, "vip"));
+            s.start_daemon(3);
             s.within(secs(7), |s| s.holds(2, "vip"));
         });
     }

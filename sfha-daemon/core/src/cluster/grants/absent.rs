@@ -3,6 +3,8 @@
 //! The record is the one that fencing keeps for a node that stopped in order. It outlasts a restart of all other nodes,
 //! which then need not wait again. A node that returns takes nothing until most disks have dropped the record.
 
+use std::time::Duration;
+
 use sfha_proto::compat::Feature;
 
 use super::Grants;
@@ -25,7 +27,7 @@ impl Grants {
         !missing.is_empty() && missing.iter().all(is_excused)
     }
 
-    /// The next node to record, and when. VIPs alone wait too briefly to need it.
+    /// The next node to record, and when. Without leases, VIPs alone wait too briefly to need it.
     fn next_absence(&self, cx: &GroupContext<'_>, proposals: &Proposals) -> Option<(NodeId, Time)> {
         if cx.membership.rounds.members().len() >= cx.state.nodes.len() || cx.state.stonith.enabled {
             return None;
@@ -45,7 +47,10 @@ impl Grants {
         if self.ledger.slots.values().any(|slot| matches!(slot, Slot::Lost { .. })) {
             return None;
         }
-        let longest = cx.state.services.keys().map(|name| self.unit_delay(name)).max()?;
+        let longest = cx.state.services.keys().map(|name| self.unit_delay(name)).max();
+        let is_worth_it =
+            cx.membership.lease.is_in_use() && !cx.membership.rounds.lacks(node, Feature::CautiousReturn);
+        let longest = longest.or(is_worth_it.then_some(Duration::ZERO))?;
         let lease_end = self.last_lease_end(cx).ok()?.unwrap_or_default();
         Some((node, self.takeovers.nothing_runs_elsewhere_from(cx)?.max(lease_end) + longest))
     }

@@ -226,6 +226,11 @@ impl ClusterFencing {
         away.filter(|node| !self.view(cx).is_harmless(**node)).copied().collect()
     }
 
+    /// The missing nodes that hold nothing, with or without fencing.
+    pub(crate) fn harmless(&self, cx: &GroupContext<'_>) -> BTreeSet<NodeId> {
+        cx.state.nodes.keys().copied().filter(|node| self.view(cx).is_recorded_harmless(*node)).collect()
+    }
+
     /// The group knows this node's watchdog timeout, or waits longer. Before that this node takes nothing: the others
     /// would not wait for the watchdog.
     pub(super) fn watchdog_is_known(&self, cx: &GroupContext<'_>) -> bool {

@@ -1,6 +1,6 @@
 //! This node's [lease](crate::lease): whether it needs one, and whether it has one.
 //!
-//! Each round decides anew, so nothing is stored:
+//! Each round decides anew:
 //!
 //! | cluster | a holder needs |
 //! |---|---|
@@ -10,12 +10,16 @@
 
 mod closing;
 mod ring;
+mod upgraded;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use sfha_proto::status::HoldRule;
+
 use self::closing::Closings;
 use self::ring::RingLease;
+use self::upgraded::Upgraded;
 use super::Membership;
 use crate::action::Action;
 use crate::agreement::message::{GroupMessage, Hello};
@@ -38,8 +42,8 @@ pub(crate) struct Lease {
     offer: Option<Offer>,
     /// The members of the last round that use leases.
     members: BTreeSet<Member>,
-    /// [`LeaseReport::upgraded`] and [`LeaseReport::stayed`].
-    upgraded: BTreeSet<NodeId>,
+    pub(crate) upgraded: Upgraded,
+    /// [`LeaseReport::stayed`].
     stayed: BTreeSet<NodeId>,
     /// The end of the lease that the keeper has obtained, while it lasts.
     until: Option<Time>,
@@ -104,7 +108,15 @@ impl Lease {
     }
 
     pub(super) fn are_all_upgraded(&self, cx: &NodeContext<'_>) -> bool {
-        cx.state.nodes.keys().all(|node| self.upgraded.contains(node))
+        cx.state.nodes.keys().all(|node| self.upgraded.known().contains(node))
+    }
+
+    pub(crate) fn rule(&self, cx: &NodeContext<'_>) -> HoldRule {
+        match (self.is_in_use(), self.are_all_upgraded(cx)) {
+            (false, _) => HoldRule::Quorum,
+            (true, false) => HoldRule::QuorumAndLease,
+            (true, true) => HoldRule::Lease,
+        }
     }
 
     fn end(&self) -> Option<Time> {
@@ -137,12 +149,15 @@ impl Lease {
         cx: &NodeContext<'_>,
         owns: BTreeSet<String>,
         ends: BTreeMap<NodeId, i64>,
+        harmless: BTreeSet<NodeId>,
     ) -> Option<LeaseReport> {
         Some(LeaseReport {
             ticket: self.own?,
             closed: self.closings.closed().clone(),
             nodes: cx.state.nodes.keys().copied().collect(),
-            upgraded: self.upgraded.clone(),
+            upgraded: self.upgraded.known().clone(),
+            remembered: self.upgraded.remembered().clone(),
+            harmless,
             tickets: self.tickets.clone(),
             stayed: self.stayed.clone(),
             owns,
@@ -150,15 +165,16 @@ impl Lease {
         })
     }
 
-    pub(crate) fn merge(&mut self, me: NodeId, hellos: &BTreeMap<Member, Hello>) {
+    pub(crate) fn merge(&mut self, cx: &NodeContext<'_>, out: &mut Outbox, hellos: &BTreeMap<Member, Hello>) {
         let reports = || hellos.iter().filter_map(|(member, hello)| Some((*member, hello.lease.as_ref()?)));
         self.members = reports().map(|(member, _)| member).collect();
-        self.upgraded.extend(reports().flat_map(|(_, report)| &report.upgraded));
-        self.upgraded.retain(|node| hellos.keys().all(|member| member.node != *node));
-        self.upgraded.extend(self.members.iter().map(|member| member.node));
+        self.upgraded.merge(cx, hellos);
+        if self.own.is_some() {
+            self.upgraded.remember(cx, out, hellos);
+        }
         let tickets = reports().map(|(member, report)| (member.node, report.ticket)).collect();
         let tickets = (self.members.len() == hellos.len()).then_some(tickets);
-        self.offer = Some(Offer { tickets, verdict: verdict(me, hellos) });
+        self.offer = Some(Offer { tickets, verdict: verdict(cx.me, hellos) });
     }
 
     fn stop(&mut self, cx: &NodeContext<'_>, now: Time) {

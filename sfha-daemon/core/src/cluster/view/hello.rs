@@ -55,6 +55,7 @@ impl View<'_> {
                 self,
                 self.local.held.owned().clone(),
                 self.grants.missing_leases.report(now),
+                self.grants.fencing.harmless(self),
             ),
         }
     }

@@ -134,7 +134,7 @@ impl Lab {
                 let event = Event::Surveyed { datagram };
                 return self.net.datagrams.extend(nodes.into_iter().map(|to| (to, event.clone())));
             }
-            Action::SetLeaseTerms(_) | Action::Close(_) => unreachable!("these cores have no keeper"),
+            Action::SetLeaseTerms(_) | Action::Close(_) | Action::StoreUpgraded { .. } => unreachable!("these cores have no keeper"),
             Action::LeaveRing => return self.done.push(format!("{id} leave the ring")),
             Action::ReturnToRing => return self.done.push(format!("{id} return to the ring")),
             Action::Leave => {
