@@ -19,6 +19,9 @@
 //!
 //! A node that may hold no resource is not fenced until one waits for that: the broken line may be this side's own.
 //!
+//! For the same reason, an order only leaves once its device accepts connections. If that has failed or was slow, the line may
+//! just have come back, and the node gets time to return.
+//!
 //! An order to power a node off cannot be withdrawn. If the node returns, its fencing pauses and the node takes nothing.
 //! The fencing goes on if the node is lost again, and ends once the order has timed out.
 //!
@@ -27,6 +30,7 @@
 //! quorum.
 
 mod event;
+mod lines;
 mod orders;
 pub mod outlook;
 mod progress;
@@ -47,6 +51,7 @@ pub use crate::state::fencing_state::{Cause, FencingState, Held, Phase, Problem,
 pub use event::{FencingAction, FencingEvent, Outcome, Power, PowerCall, RunId};
 pub use status::{FencingStatus, NodeFencing, Plan};
 
+use lines::Lines;
 use orders::Orders;
 use progress::Run;
 
@@ -120,6 +125,7 @@ pub struct Fencing {
     asked: BTreeMap<NodeId, Time>,
     /// Why asking for the power state failed.
     status_problems: BTreeMap<NodeId, Problem>,
+    lines: Lines,
     orders: Orders,
     /// Nodes that were seen off while the minimum delay held their fencing back.
     found_off: BTreeSet<NodeId>,
@@ -159,6 +165,7 @@ impl Fencing {
             acting: BTreeMap::new(),
             asked: BTreeMap::new(),
             status_problems: BTreeMap::new(),
+            lines: Lines::default(),
             orders: Orders::default(),
             found_off: BTreeSet::new(),
             next_run: 0,
@@ -271,6 +278,7 @@ impl Fencing {
             self.left.clear();
             self.proposed.clear();
             self.runs.clear();
+            self.lines.forget_connections();
             self.actions.clear();
         }
         // A node that comes back may have been restarted: what a driver has seen until now says nothing about it.
@@ -350,6 +358,7 @@ impl Fencing {
         if before != after {
             self.entered.insert(node, now);
             self.asked.remove(&node);
+            self.lines.next_phase(node, after.as_ref().map(|(episode, _)| *episode));
             // A call of the last phase is of no use in the next one.
             self.runs.retain(|of, run| *of != node || run.call == PowerCall::On);
             self.status_problems.remove(&node);
@@ -394,6 +403,7 @@ impl Fencing {
         self.outdated_excuses = state.excused.iter().copied().filter(here).collect();
         self.proposed.clear();
         self.runs.clear();
+        self.lines.forget_connections();
         self.acting.clear();
         self.asked.clear();
         self.status_problems.clear();

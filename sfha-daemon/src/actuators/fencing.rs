@@ -97,7 +97,7 @@ pub async fn call(
     let late = async {
         let deadline = match call {
             PowerCall::Off | PowerCall::On => driver.limit(node, deadline).await,
-            PowerCall::Status => deadline,
+            PowerCall::Status | PowerCall::Reach => deadline,
         };
         tokio::time::sleep_until(began + deadline).await;
         late(deadline)

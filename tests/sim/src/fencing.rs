@@ -14,6 +14,8 @@ use super::world::{MS, Scheduled, World};
 /// changes. A node that may return by itself has 10 s.
 const MAX_UNREPORTED: u64 = 12_000 * MS;
 
+const CONNECT_TIME: u64 = 5000 * MS;
+
 /// Fencing in a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Fencing {
@@ -115,6 +117,10 @@ impl World {
             self.check_storm(by, target);
         }
         let bad = drivers == Some(Drivers::Bad);
+        if call == PowerCall::Reach || self.now < self.devices_cut_until {
+            let (wait, result) = self.connect_to_device(bad);
+            return self.after(wait, Scheduled::Fence(FenceCall { by, pid, id, target, call, result }));
+        }
         if drivers == Some(Drivers::Silent) || (bad && self.rng.chance(30)) {
             return;
         }
@@ -137,6 +143,13 @@ impl World {
         self.after(wait, Scheduled::Fence(FenceCall { by, pid, id, target, call, result }));
     }
 
+    /// TCP tries each second, and the driver gives up after five.
+    fn connect_to_device(&self, is_bad: bool) -> (u64, CallResult) {
+        let wait = self.devices_cut_until.saturating_sub(self.now).next_multiple_of(1000 * MS);
+        let fails = wait >= CONNECT_TIME || (is_bad && self.now < self.api_down_until);
+        (wait.min(CONNECT_TIME) + MS, if fails { CallResult::Fails } else { CallResult::Done })
+    }
+
     pub(super) fn driver_answers(&mut self, call: FenceCall) {
         let FenceCall { by, pid, id, target, call, result } = call;
         let does = matches!(result, CallResult::Done | CallResult::DoneAndFails);
@@ -149,7 +162,7 @@ impl World {
         }
         let powered = self.machines.get(&target).is_some_and(|machine| machine.powered);
         let power = match (call, result) {
-            (PowerCall::Status, CallResult::WrongSuccess) => Power::Unknown,
+            (PowerCall::Status, CallResult::WrongSuccess) | (PowerCall::Reach, _) => Power::Unknown,
             (PowerCall::Off, _) => Power::Off,
             (PowerCall::On, _) => Power::On,
             (PowerCall::Status, _) if powered => Power::On,

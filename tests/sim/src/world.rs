@@ -134,6 +134,8 @@ pub struct World {
     pub(super) device: Option<Device>,
     /// Until then no driver reaches anything.
     pub(super) api_down_until: u64,
+    /// The line to the fencing devices is broken until then.
+    pub(super) devices_cut_until: u64,
     /// When a late fencing device cuts the power of each node. It forgets the order if the node goes off before.
     pub(super) power_offs: BTreeMap<NodeId, u64>,
     /// No more faults.
@@ -219,6 +221,7 @@ impl World {
             units: Units::default(),
             device: scenario_device,
             api_down_until: 0,
+            devices_cut_until: 0,
             power_offs: BTreeMap::new(),
             settling: false,
             last_change: 0,

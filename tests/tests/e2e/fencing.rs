@@ -5,7 +5,7 @@ use std::os::unix::net::UnixStream;
 use std::sync::mpsc::{Sender, channel};
 use std::sync::{Arc, Mutex};
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 use sfha_core::config::fencing_settings::DEFAULT_DELAY_MS;
@@ -13,7 +13,7 @@ use sfha_proto::fencing::{FencingHappened, FencingHistory, FencingPhase, Fencing
 use sfha_proto::history::{EventKind, History, HistoryEvent};
 use sfha_providers::proxmox::{Fake, FaultKind, Kind, TOKEN_ID, TOKEN_SECRET};
 use sfha_tests::cluster::{Cluster, MAX_WAIT};
-use sfha_tests::lab::{Node, wait_until};
+use sfha_tests::lab::{Endpoint, Node, wait_until};
 
 use crate::common::{Watched, rounds, stays, vip};
 use crate::dialogue;
@@ -330,6 +330,33 @@ fn a_node_without_power_is_fenced_at_once_and_one_that_only_restarts_something_i
     let waited = at(FencingHappened::Begun) - at(FencingHappened::Suspected);
     let delay = i64::try_from(DEFAULT_DELAY_MS / 1000).unwrap();
     assert!(waited < delay, "it had time to return, like a node that is alive: {history:#?}");
+    watched.finish();
+}
+
+/// The holder and its slow device are behind the line of the others. `make soak-fencing` has fifty breaks.
+#[test]
+fn a_node_that_returns_with_the_line_to_its_device_stays_on() {
+    let watched = Watched::new("own-line", 3);
+    let (cluster, lab) = (&watched.cluster, watched.cluster.lab());
+    let plant = Plant::build(cluster);
+    let eager = json!({"delay_ms": 300, "min_delay_between_fence_ms": 0, "max_fences_per_5min": 64});
+    plant.configure(cluster, eager);
+    plant.fake.fault("/", FaultKind::Slow(Duration::from_secs(1)), None);
+    for round in 0..u64::try_from(rounds("SFHA_BREAK_ROUNDS", 3)).unwrap() {
+        let (holder, time) = (watched.holder(), Duration::from_millis(1000 + (3000 + 3700 * round) % 9000));
+        for far in [Endpoint::Client, Endpoint::Node(holder)] {
+            watched.others(holder).iter().for_each(|near| lab.block(Endpoint::Node(*near), far).unwrap());
+        }
+        thread::sleep(time);
+        lab.heal().unwrap();
+        let healed = Instant::now();
+        watched.served_by_one_of(&cluster.all());
+        println!("served {:?} after a break of {time:?}", healed.elapsed());
+        cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
+        stays("no node is powered off", Duration::from_secs(5), || plant.cuts().is_empty());
+    }
+    let history: FencingHistory = cluster.ask(0, &["stonith", "history"]).unwrap();
+    assert!(history.entries.iter().any(|it| it.what == FencingHappened::Begun), "{history:#?}");
     watched.finish();
 }
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use sfha_proto::config::Reloaded;
-use sfha_proto::status::{HoldRule, DeviceProblem, Phase, QuorumDevice, QuorumStatus};
+use sfha_proto::status::{DeviceProblem, HoldRule, Phase, QuorumDevice, QuorumStatus};
 use sfha_tests::cluster::{CLUSTER, Cluster, MAX_WAIT, NOTED_UNIT, VIP, now};
 use sfha_tests::lab::{Endpoint, LabOptions, Line, wait_until};
 
@@ -138,8 +138,14 @@ fn with_a_quorum_device_one_of_two_nodes_goes_on_and_only_one() {
     cluster.node(1).write_file(path, &text.replace(&section[1..], "")).unwrap();
     let _: Reloaded = cluster.ask(1, &["reload"]).unwrap();
     for node in [0, 1] {
-        let without =
-            QuorumStatus { quorate: true, votes: Some(2), expected: Some(2), needed: Some(1), device: None, holds_by: Some(HoldRule::Quorum) };
+        let without = QuorumStatus {
+            quorate: true,
+            votes: Some(2),
+            expected: Some(2),
+            needed: Some(1),
+            device: None,
+            holds_by: Some(HoldRule::Quorum),
+        };
         wait_until("the votes of two nodes", MAX_WAIT, || votes(cluster, node).as_ref() == Some(&without))
             .unwrap_or_else(|error| panic!("{error:#}: {:?}", votes(cluster, node)));
         let active = ["systemctl", "is-active", "corosync-qdevice"];

@@ -130,6 +130,20 @@ async fn urls_body_and_headers_are_sent_as_they_are_configured() {
 }
 
 #[tokio::test]
+async fn a_device_is_reached_without_a_request() {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let driver = WebhookDriver::new(&settings(listener.local_addr().unwrap()), &BTreeMap::new()).unwrap();
+    call(&driver, "n1", PowerCall::Reach, CALL_TIMEOUT).await.unwrap();
+    assert_eq!(listener.accept().unwrap().0.read(&mut [0]).unwrap(), 0);
+    drop(listener);
+    let failure = call(&driver, "n1", PowerCall::Reach, CALL_TIMEOUT).await.unwrap_err();
+    assert!(
+        failure.code == ErrorCode::FenceUnreachable && !failure.to_string().contains("hush"),
+        "{failure}"
+    );
+}
+
+#[tokio::test]
 async fn any_other_response_is_a_failure_without_secrets() {
     let (denied, _) = server(&[("/fence", "HTTP/1.1 403 No\r\ncontent-length: 0\r\n\r\n")]);
     assert_eq!(refused(&settings(denied)).await.code, ErrorCode::FenceDenied);

@@ -23,6 +23,8 @@ pub enum PowerCall {
     On,
     /// Report the node's power state.
     Status,
+    /// Only connect to the device. A driver that cannot do that succeeds.
+    Reach,
 }
 
 /// The power state that a fence driver reports.

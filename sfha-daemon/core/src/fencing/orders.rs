@@ -57,9 +57,19 @@ impl Orders {
     }
 }
 
+/// The detail of a problem that came before any order.
+const UNSENT: &str = "unsent";
+
+pub(super) fn unsent(mut problem: Problem) -> Problem {
+    problem.details.insert(UNSENT.to_owned(), true.to_string());
+    problem
+}
+
 /// Most errors leave this open: the answer may have been lost, or another device of the group may have accepted.
 fn may_be_accepted(level: &Level, error: Option<&Problem>) -> bool {
     const REFUSALS: [ErrorCode; 3] =
         [ErrorCode::FenceDenied, ErrorCode::FenceCertificate, ErrorCode::FenceTarget];
-    level.is_group() || error.is_none_or(|problem| !REFUSALS.contains(&problem.code))
+    error.is_none_or(|problem| {
+        !problem.details.contains_key(UNSENT) && (level.is_group() || !REFUSALS.contains(&problem.code))
+    })
 }

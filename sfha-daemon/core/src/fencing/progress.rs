@@ -6,7 +6,7 @@ use sfha_proto::ErrorCode;
 
 use super::{
     CALL_GRACE, Fencing, FencingAction, LISTENING_TIME, Outcome, Power, PowerCall, RunId, STORM_WINDOW,
-    UNSTABLE_TIME, no_driver,
+    UNSTABLE_TIME, no_driver, orders,
 };
 use crate::config::fencing_settings::Level;
 use crate::ids::NodeId;
@@ -19,6 +19,7 @@ use crate::time::Time;
 pub(super) struct Run {
     pub(super) id: RunId,
     pub(super) call: PowerCall,
+    begun: Time,
     /// When it is given up without an answer.
     until: Time,
 }
@@ -255,8 +256,8 @@ impl Fencing {
                 let at = entered + ms(pause);
                 if now < at {
                     self.wake_at(Some(at), "a fencing is tried again");
-                } else if !self.runs.contains_key(&node) && !self.group.unheard.contains(&node) {
-                    self.call(node, tried.level.clone(), PowerCall::Off, now);
+                } else if !self.runs.contains_key(&node) {
+                    self.order(node, record, tried, now);
                 }
             }
             Phase::Verifying(tried) => self.verify(node, record, tried, entered, now),
@@ -269,6 +270,18 @@ impl Fencing {
                 }
             }
             Phase::Fenced(_) => {}
+        }
+    }
+
+    /// Two nodes do not wait for their line: that would use up the head start of one of them.
+    fn order(&mut self, node: NodeId, record: &Record, tried: &Try, now: Time) {
+        let is_direct = self.group.two_node || record.cause.concerns_members();
+        let time_to_return = self.heard.contains(&node).then_some(ms(self.settings.safety.delay_ms));
+        match if is_direct { Some(now) } else { self.lines.order_at(node, time_to_return) } {
+            None => self.call(node, tried.level.clone(), PowerCall::Reach, now),
+            Some(at) if now < at => self.wake_at(Some(at), "a node may return with the line"),
+            Some(_) if self.group.unheard.contains(&node) => {}
+            Some(_) => self.call(node, tried.level.clone(), PowerCall::Off, now),
         }
     }
 
@@ -346,7 +359,7 @@ impl Fencing {
         let id = RunId(self.next_run);
         let deadline_ms = self.settings.safety.call_ms;
         let longest_ms = self.settings.longest_call_ms(&level);
-        self.runs.insert(node, Run { id, call, until: now + ms(longest_ms) + CALL_GRACE });
+        self.runs.insert(node, Run { id, call, begun: now, until: now + ms(longest_ms) + CALL_GRACE });
         if call == PowerCall::Off {
             self.orders.sent(node, id, level.clone(), now + ms(longest_ms));
         }
@@ -401,6 +414,13 @@ impl Fencing {
             }
             (Phase::Fencing(tried), PowerCall::Off, Err(problem)) => {
                 self.try_failed(node, &record, tried, problem, now);
+            }
+            (Phase::Fencing(tried), PowerCall::Reach, Ok(_)) => {
+                self.lines.reached(node, record.episode, tried.index, run.begun, now);
+            }
+            (Phase::Fencing(tried), PowerCall::Reach, Err(problem)) => {
+                self.lines.failed(node, record.episode, tried.index);
+                self.try_failed(node, &record, tried, orders::unsent(problem), now);
             }
             // The state only accepts proof after an order, so the fencing still takes all its steps.
             (Phase::Suspected { .. }, PowerCall::Status, Ok(Power::Off))

@@ -121,8 +121,14 @@ mod tests {
     #[test]
     fn a_node_uses_another_device_only_after_all_nodes_have_left_the_old_one() {
         // Two nodes and the device: three votes, of which two are needed.
-        let quorum =
-            |quorate| QuorumStatus { quorate, votes: None, expected: Some(3), needed: Some(2), device: None, holds_by: None };
+        let quorum = |quorate| QuorumStatus {
+            quorate,
+            votes: None,
+            expected: Some(3),
+            needed: Some(2),
+            device: None,
+            holds_by: None,
+        };
         let table: [(&[NodeId], Program, bool, usize, Step); 11] = [
             (&[], Program::Stopped, false, 1, Step::Start),
             (&[], Program::Current, true, 2, Step::Done),

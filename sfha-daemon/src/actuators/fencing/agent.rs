@@ -217,6 +217,7 @@ impl Driver for AgentDriver {
             let action = match call {
                 PowerCall::Off => "off",
                 PowerCall::On => "on",
+                PowerCall::Reach => return Ok(Power::Unknown),
                 PowerCall::Status => return self.status(node).await,
             };
             let (status, _) = self.run(&self.input(node, action), &[]).await?;

@@ -1,10 +1,12 @@
 //! HTTPS for fencing devices: no redirects, no proxy, and configurable trust.
 
+use std::io::{self, ErrorKind};
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use reqwest::{Client, Response};
+use futures_util::future::select_ok;
+use reqwest::{Client, Response, Url};
 use rustls::client::WebPkiServerVerifier;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::{CryptoProvider, verify_tls12_signature, verify_tls13_signature};
@@ -13,9 +15,12 @@ use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme};
 use rustls_platform_verifier::Verifier;
 use sfha_carriers::client::{http_client, read_body};
+use sfha_carriers::resolver::lookup_endpoint;
 use sfha_core::config::fencing_settings::Trust;
 use sfha_proto::{ErrorCode, Failure};
 use sha2::{Digest as _, Sha256};
+use tokio::net::TcpStream;
+use tokio::time::timeout;
 
 use crate::lock::lock;
 use crate::storage::files;
@@ -75,10 +80,31 @@ impl Https {
                 None => failure,
             };
         }
+        self.unreachable(endpoint, cause)
+    }
+
+    fn unreachable(&self, endpoint: &str, cause: String) -> Failure {
         Failure::new(ErrorCode::FenceUnreachable)
             .with("driver", self.driver)
             .with("endpoint", endpoint)
             .with("cause", cause)
+    }
+
+    /// Connects to any address of the URL's host, and sends nothing.
+    ///
+    /// # Errors
+    /// `fence-unreachable`.
+    pub async fn reach(&self, endpoint: &str, url: &Url) -> Result<(), Failure> {
+        let connect = async {
+            let (host, port) =
+                url.host_str().zip(url.port_or_known_default()).ok_or(ErrorKind::InvalidInput)?;
+            let addresses = lookup_endpoint(&format!("{host}:{port}")).await?.into_iter();
+            let each = Vec::from_iter(addresses.map(|address| Box::pin(TcpStream::connect(address))));
+            if each.is_empty() { Err(ErrorKind::NotFound.into()) } else { select_ok(each).await.map(drop) }
+        };
+        let connected =
+            timeout(CONNECT_DEADLINE, connect).await.unwrap_or_else(|_| Err(ErrorKind::TimedOut.into()));
+        connected.map_err(|error: io::Error| self.unreachable(endpoint, error.to_string()))
     }
 
     /// Reads a response, up to a limit.

@@ -269,11 +269,12 @@ fn escape(upid: &str) -> String {
 impl Driver for ProxmoxDriver {
     fn call<'a>(&'a self, node: &'a str, call: PowerCall) -> Answer<'a> {
         Box::pin(async move {
-            let place = self.find(node).await?;
+            let place = self.find(node);
             match call {
-                PowerCall::Status => Ok(self.current(&place).await?.power()),
-                PowerCall::Off => self.switch(&place, Power::Off, "stop").await,
-                PowerCall::On => self.switch(&place, Power::On, "start").await,
+                PowerCall::Reach => self.api.reach().await.map(|()| Power::Unknown),
+                PowerCall::Status => Ok(self.current(&place.await?).await?.power()),
+                PowerCall::Off => self.switch(&place.await?, Power::Off, "stop").await,
+                PowerCall::On => self.switch(&place.await?, Power::On, "start").await,
             }
         })
     }

@@ -205,6 +205,10 @@ impl Driver for WebhookDriver {
         Box::pin(async move {
             match (call, &self.unfence, &self.status) {
                 (PowerCall::Off, ..) => self.switch(&self.fence, self.purpose(node, "fence")).await,
+                (PowerCall::Reach, ..) => {
+                    let url = self.fence.url(self.purpose(node, "fence"))?;
+                    self.https.reach(&endpoint(&url), &url).await.map(|()| Power::Unknown)
+                }
                 (PowerCall::On, Some(unfence), _) => {
                     self.switch(unfence, self.purpose(node, "unfence")).await
                 }

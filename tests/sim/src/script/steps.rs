@@ -8,6 +8,7 @@ use sfha_core::probing::survey::{Datagram, Report, Row};
 use sfha_core::{ClusterState, Command, Event, NodeId};
 
 use super::{Delay, Run, Version};
+use crate::world::micros;
 
 /// The network and Corosync.
 impl Run {
@@ -120,6 +121,11 @@ impl Run {
             self.delay(Delay::Boot(*node));
             self.world.power_cut(*node);
         }
+    }
+
+    /// No node reaches a fencing device for that time.
+    pub fn cut_fencing_devices(&mut self, time: Duration) {
+        self.world.devices_cut_until = self.world.now + micros(time);
     }
 
     /// A late fencing device has accepted to power the node off, and has yet to do it.

@@ -1,5 +1,7 @@
 //! With fencing, a takeover waits until the holder is off, and no longer.
 
+use sfha_core::timing::Profile;
+
 use super::*;
 
 #[test]
@@ -121,4 +123,34 @@ fn a_node_that_may_hold_nothing_is_fenced_once_a_resource_waits_for_that() {
         s.isolate(&[1, 3]);
         s.until(|s| s.holds(2, "vip"));
     });
+}
+
+/// Node 1 and its device are behind the line of the others.
+#[test]
+fn a_node_that_returns_with_the_line_to_its_device_is_not_powered_off() {
+    for profile in [Profile::Lan, Profile::Wan] {
+        for time in (1..=20).map(|halves| ms(500 * halves + 300)) {
+            Script::nodes(3).leased().profile(profile).vip_on(1).fencing(LATE).seeds(1).run(|s| {
+                s.isolate(&[1]);
+                s.cut_fencing_devices(time);
+                s.wait(time);
+                s.heal();
+                s.within(secs(5), |s| s.is_served("vip"));
+                s.throughout(secs(15), |s| !s.is_ordered_off(1));
+            });
+        }
+    }
+}
+
+#[test]
+fn a_dead_node_is_fenced_once_the_line_to_its_device_has_been_back_for_a_while() {
+    let fencing = Fencing { delay_ms: None, ..Fencing::with(Drivers::Good) };
+    for time in [secs(4), secs(7), secs(20)] {
+        Script::nodes(3).leased().vip_on(1).fencing(fencing).seeds(1).run(|s| {
+            s.power_off(&[1]);
+            s.cut_fencing_devices(time);
+            s.throughout(time + secs(5), |s| !s.holds(2, "vip"));
+            s.within(secs(6), |s| s.holds(2, "vip"));
+        });
+    }
 }

@@ -83,6 +83,8 @@ pub struct Group {
     pub now: Time,
     pub holding: BTreeMap<NodeId, u32>,
     pub two_node: bool,
+    /// Devices accept connections at once.
+    pub has_line: bool,
     settings: FencingSettings,
     quorate: bool,
     machines: BTreeMap<NodeId, Machine>,
@@ -100,6 +102,7 @@ impl Group {
             now: Time::from_micros(1_000_000),
             holding: BTreeMap::new(),
             two_node: false,
+            has_line: true,
             settings: settings.clone(),
             quorate: true,
             machines: BTreeMap::new(),
@@ -179,6 +182,10 @@ impl Group {
                                 for member in &side {
                                     self.machines.get_mut(member).unwrap().apply(&command, self.now);
                                 }
+                            }
+                            FencingAction::Run { id, call: PowerCall::Reach, .. } if self.has_line => {
+                                let reached = FencingEvent::Finished { id, outcome: Ok(Power::Unknown) };
+                                self.machines.get_mut(node).unwrap().handle(reached, self.now);
                             }
                             FencingAction::Run { id, node: target, call, .. } => {
                                 let record = self.machines[node].view().state().records.get(&target);

@@ -76,3 +76,46 @@ fn the_minimum_delay_only_protects_a_node_that_is_not_seen_off() {
         assert_eq!(group.calls().last(), Some(&(1, 3, PowerCall::Off)), "{power:?}");
     }
 }
+
+#[test]
+fn an_order_waits_if_the_line_to_its_device_has_just_come_back() {
+    // How long the connection takes, whether one has failed before, whether the node is heard, and the wait.
+    for (connecting, has_failed, is_heard, wait) in [
+        (0, false, false, 0),
+        (0, false, true, 0),
+        (1, false, false, 6),
+        (0, true, false, 6),
+        (3, false, true, 10),
+    ] {
+        let mut group = Group::new(3, &settings(&[Level::Proxmox]));
+        group.has_line = false;
+        group.lose(3);
+        group.pass(LISTENING_TIME);
+        if has_failed {
+            group.answer(3, Err(problem(ErrorCode::FenceUnreachable)));
+            group.pass(2 * SECOND);
+        }
+        assert_eq!(group.calls(), [(1, 3, PowerCall::Reach)]);
+        group.pass(connecting * SECOND);
+        if is_heard {
+            group.hear(3);
+        }
+        group.answer(3, Ok(Power::Unknown));
+        for _ in 0..wait {
+            assert_eq!(group.calls(), []);
+            group.pass(SECOND);
+        }
+        assert_eq!(group.calls(), [(1, 3, PowerCall::Off)]);
+    }
+}
+
+#[test]
+fn a_fencing_whose_order_has_not_left_ends_when_its_node_returns() {
+    let mut group = Group::new(3, &settings(&[Level::Proxmox]));
+    group.has_line = false;
+    group.lose(3);
+    group.pass(LISTENING_TIME);
+    group.answer(3, Err(problem(ErrorCode::FenceUnreachable)));
+    group.come_back(3);
+    assert!(group.phase(3).is_none());
+}

@@ -131,6 +131,7 @@ impl World {
         };
         let outcome = match (works, call.call) {
             (false, _) => Err(problem(ErrorCode::FenceUnreachable)),
+            (true, PowerCall::Reach) => Ok(Power::Unknown),
             (true, PowerCall::Off) => {
                 self.powered.insert(node, false);
                 Ok(Power::Unknown)

@@ -9,6 +9,7 @@ use super::{ADDRESS_TIME, DISK_TIME, Group, MESSAGE_TIME, PROBE_TIME, ResourceSt
 use crate::action::Action;
 use crate::carrier::Answer;
 use crate::event::Event;
+use crate::fencing::PowerCall;
 use crate::ids::{ActionId, Member, NodeId};
 use crate::probing::silence::Lost;
 
@@ -54,7 +55,10 @@ impl Group {
             Action::ProbeService { id, .. } => {
                 self.queue.push_back((node, Event::ActionFinished { id, outcome: Ok(()) }));
             }
-            Action::ConfirmStopped { .. } | Action::StoreLeases { .. } | Action::StoreUpgraded { .. } | Action::EndRestore => {}
+            Action::ConfirmStopped { .. }
+            | Action::StoreLeases { .. }
+            | Action::StoreUpgraded { .. }
+            | Action::EndRestore => {}
             Action::EndLeases => {
                 if let Some(machine) = self.machines.get_mut(&node) {
                     machine.leases_ended = Some(self.now);
@@ -84,7 +88,8 @@ impl Group {
             | Action::HandOver { .. } => {}
             Action::Answer { request, result } => drop(self.answers.insert(request, result)),
             Action::Fence { id, node, call, deadline_ms, .. } => {
-                self.after(ms(deadline_ms), Scheduled::Fenced(member, id, node, call));
+                let time = if call == PowerCall::Reach { MESSAGE_TIME } else { ms(deadline_ms) };
+                self.after(time, Scheduled::Fenced(member, id, node, call));
             }
             Action::ReloadCorosync { id } => self.after(DISK_TIME, Scheduled::Reloaded(member, id)),
             Action::Record(_) => {}

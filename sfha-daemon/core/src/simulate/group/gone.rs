@@ -64,6 +64,7 @@ impl Group {
                 }
                 Power::On
             }
+            PowerCall::Reach => Power::Unknown,
             // A lost node counts as off, although it may only be unreachable: this gives the longest duration.
             PowerCall::Status if runs(self) => Power::On,
             PowerCall::Status => Power::Off,

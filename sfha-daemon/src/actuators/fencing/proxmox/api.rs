@@ -4,9 +4,10 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use futures_util::StreamExt as _;
+use futures_util::future::select_ok;
 use futures_util::stream::FuturesUnordered;
-use reqwest::Method;
 use reqwest::header::{AUTHORIZATION, HeaderValue};
+use reqwest::{Method, Url};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use sfha_core::config::fencing_settings::Proxmox;
@@ -64,6 +65,17 @@ impl Api {
             return Err(invalid(""));
         }
         Ok(Self { entries, current: AtomicUsize::new(0), authorization })
+    }
+
+    /// Connects to any of the hosts.
+    pub async fn reach(&self) -> Result<(), Failure> {
+        let each = self.entries.iter().map(|Entry { base, https }| {
+            Box::pin(async move {
+                let url = Url::parse(base).map_err(|error| failed(DRIVER, error.to_string()))?;
+                https.reach(base, &url).await
+            })
+        });
+        select_ok(each).await.map(drop)
     }
 
     /// Sends a request to the URL that answered last, then to the others. A URL that does not answer may have received

@@ -32,18 +32,26 @@ impl Upgraded {
 
     /// What is remembered only counts if all members of a majority remember it: one of them has met that node last.
     pub(super) fn merge(&mut self, cx: &NodeContext<'_>, hellos: &BTreeMap<Member, Hello>) {
-        let reports = || hellos.iter().filter_map(|(member, hello)| Some((member.node, hello.lease.as_ref()?)));
+        let reports =
+            || hellos.iter().filter_map(|(member, hello)| Some((member.node, hello.lease.as_ref()?)));
         self.known.extend(reports().flat_map(|(_, report)| &report.upgraded));
         if hellos.len() > cx.state.nodes.len() / 2 {
-            let remembers = |hello: &Hello, node| hello.lease.as_ref().is_some_and(|it| it.remembered.contains(node));
-            self.known.extend(self.remembered.iter().filter(|node| hellos.values().all(|it| remembers(it, node))));
+            let remembers =
+                |hello: &Hello, node| hello.lease.as_ref().is_some_and(|it| it.remembered.contains(node));
+            self.known
+                .extend(self.remembered.iter().filter(|node| hellos.values().all(|it| remembers(it, node))));
         }
         self.known.retain(|node| !is_member(hellos, *node));
         self.known.extend(reports().map(|(node, _)| node));
     }
 
     /// Has what the round has shown written.
-    pub(super) fn remember(&mut self, cx: &NodeContext<'_>, out: &mut Outbox, hellos: &BTreeMap<Member, Hello>) {
+    pub(super) fn remember(
+        &mut self,
+        cx: &NodeContext<'_>,
+        out: &mut Outbox,
+        hellos: &BTreeMap<Member, Hello>,
+    ) {
         let missing = self.remembered.iter().filter(|node| !is_member(hellos, **node));
         let all = missing.chain(&self.known).filter(|node| cx.state.nodes.contains_key(node));
         let nodes: BTreeSet<NodeId> = all.copied().collect();

@@ -1,6 +1,7 @@
 //! What each action of a cluster does in the harness.
 
 use super::*;
+use crate::fencing::Power;
 
 impl Lab {
     pub(super) fn act(&mut self, id: NodeId, action: Action) {
@@ -123,6 +124,12 @@ impl Lab {
                 assert!(self.answers.insert(request, result).is_none(), "answered twice");
                 return;
             }
+            Action::Fence { id: run, call: PowerCall::Reach, .. } => {
+                return self
+                    .net
+                    .datagrams
+                    .push_back((id, Event::FenceFinished { id: run, outcome: Ok(Power::Unknown) }));
+            }
             Action::Fence { id: run, node, call, .. } => return self.calls.push((id, run, node, call)),
             Action::Record(operator_action) => return self.operator_actions.push((id, operator_action)),
             Action::Survey { report, nodes, .. } => {
@@ -134,7 +141,9 @@ impl Lab {
                 let event = Event::Surveyed { datagram };
                 return self.net.datagrams.extend(nodes.into_iter().map(|to| (to, event.clone())));
             }
-            Action::SetLeaseTerms(_) | Action::Close(_) | Action::StoreUpgraded { .. } => unreachable!("these cores have no keeper"),
+            Action::SetLeaseTerms(_) | Action::Close(_) | Action::StoreUpgraded { .. } => {
+                unreachable!("these cores have no keeper")
+            }
             Action::LeaveRing => return self.done.push(format!("{id} leave the ring")),
             Action::ReturnToRing => return self.done.push(format!("{id} return to the ring")),
             Action::Leave => {
