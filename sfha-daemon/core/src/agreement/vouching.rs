@@ -34,7 +34,7 @@ pub struct LeaseReport {
     pub nodes: BTreeSet<NodeId>,
     /// The nodes that are known to run a release with leases.
     pub upgraded: BTreeSet<NodeId>,
-    /// Those that were upgraded by its disk, which may be outdated.
+    /// The nodes that ran such a release according to the sender's disk, which may be outdated.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub remembered: BTreeSet<NodeId>,
     /// The missing nodes that were fenced, or are recorded as holding nothing.
