@@ -1523,6 +1523,7 @@ problem-unhealthy = health check failing
 problem-not-recorded = too few nodes can write its start to disk; check their daemons and disks
 problem-standby-unit-runs = its standby unit there cannot be stopped
 problem-writes-wait = writes wait for a missing copy
+problem-disk-failed = the disk with its data has stalled or failed
 problem-invalid-setting = a setting in config.yml is missing or invalid
 problem-internal = internal error (sfha logs)
 problem-fence-unconfirmed = not confirmed to be off

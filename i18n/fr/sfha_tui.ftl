@@ -1536,6 +1536,7 @@ problem-unhealthy = contrôle de santé en échec
 problem-not-recorded = trop peu de nœuds peuvent enregistrer son démarrage ; vérifiez leurs démons et leurs disques
 problem-standby-unit-runs = impossible d’y arrêter son unité secondaire
 problem-writes-wait = écritures bloquées, une copie manque
+problem-disk-failed = le disque de ses données est bloqué ou en panne
 problem-invalid-setting = réglage absent ou invalide dans config.yml
 problem-internal = erreur interne (sfha logs)
 problem-fence-unconfirmed = extinction non confirmée

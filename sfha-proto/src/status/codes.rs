@@ -53,6 +53,8 @@ codes! {
         StandbyUnitRuns = "standby-unit-runs",
         /// The primary runs, and acknowledges no write because copies are missing.
         WritesWait = "writes-wait",
+        /// The disk with the primary's data has stalled or failed.
+        DiskFailed = "disk-failed",
     }
 }
 

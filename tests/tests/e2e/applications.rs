@@ -77,6 +77,8 @@ fn leave_a_stalled_disk(application: Application) {
         .unwrap();
     assert_ne!(wait_in_sync(cluster, &[1, 2]).unwrap(), 0);
     uploader.wait_written().unwrap();
+    let history = cluster.node(1).sh("sfha --lang en history").unwrap();
+    assert!(history.contains("the disk with its data has stalled"), "{history}");
     for command in ["sfha failover app --to node1", "sfhad volume-run app true"] {
         let said = first.sh(&format!("! SFHA_LANG=en {command} 2>&1")).unwrap();
         assert!(said.contains("dmesg"), "{said}");

@@ -24,6 +24,7 @@ pub fn problem(code: &ResourceProblem) -> String {
         ResourceProblem::NotRecorded => t!("problem-not-recorded"),
         ResourceProblem::StandbyUnitRuns => t!("problem-standby-unit-runs"),
         ResourceProblem::WritesWait => t!("problem-writes-wait"),
+        ResourceProblem::DiskFailed => t!("problem-disk-failed"),
         ResourceProblem::Other(code) => error_code(code),
     }
 }

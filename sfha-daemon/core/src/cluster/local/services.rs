@@ -441,13 +441,20 @@ impl Local {
     }
 
     /// Counts a failure, and leaves the service to another node even if it may still be restarted here.
-    pub(super) fn fail_over(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str, now: Time) {
+    pub(super) fn fail_over(
+        &mut self,
+        cx: &GrantContext<'_>,
+        out: &mut Outbox,
+        name: &str,
+        code: &ResourceProblem,
+        now: Time,
+    ) {
         out.dirty.mark(name);
         let record = self.services.failures.entry(name.to_owned()).or_default();
         record.times.push_back(now);
         record.unable = true;
-        self.held.fail(name, Fault { code: ResourceProblem::Unhealthy, next: Next::GiveBack });
-        self.services.report_failed(cx, out, name, &ResourceProblem::Unhealthy);
+        self.held.fail(name, Fault { code: code.clone(), next: Next::GiveBack });
+        self.services.report_failed(cx, out, name, code);
     }
 
     /// A unit has died, and systemd restarts it. Each death counts, and with too many of them the service moves. The

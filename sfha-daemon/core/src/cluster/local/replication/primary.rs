@@ -270,12 +270,16 @@ impl Local {
             Answer::Failed(problem) => (problem, database.service.start_timeout_ms),
             _ => (DriverProblem::OtherData, 0),
         };
+        let code = match problem {
+            DriverProblem::DiskStalled | DriverProblem::DiskError => ResourceProblem::DiskFailed,
+            _ => ResourceProblem::Unhealthy,
+        };
         database.copy.report.problem = Some(problem);
         let has_failed =
             now.since(*primary.failing_since.get_or_insert(now)) >= Duration::from_millis(patience_ms);
         if has_failed && self.held.is_active(name) && !cx.state.is_maintained(name) {
             if must_move {
-                self.fail_over(cx, out, name, now);
+                self.fail_over(cx, out, name, &code, now);
             } else {
                 self.fail(cx, out, name, &ResourceProblem::Unhealthy, now);
             }
