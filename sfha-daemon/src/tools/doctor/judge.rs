@@ -352,12 +352,16 @@ fn own_address(facts: &Facts) -> Option<Observation> {
 }
 
 fn mtu(facts: &Facts, all: &mut Vec<Observation>) {
+    // The mesh has one MTU, so the advice is that of the status, for the narrowest path of any node.
+    let nodes = status(facts).into_iter().flat_map(|status| &status.nodes);
+    let narrowest = nodes.flat_map(|node| node.narrow_paths.values().copied()).min();
+    let advised = |mtu: u32| narrowest.map_or(mtu, |narrowest| narrowest.min(mtu));
     if let Some(mesh) = mesh(facts) {
         let measured = mesh.peers.iter().filter_map(|peer| Some((peer.name.as_str(), peer.path_mtu?)));
         let narrow: Vec<_> = measured.filter(|(_, largest)| *largest < mesh.mtu).collect();
         for (node, largest) in &narrow {
             let found = warning(Symptom::MtuLoses).with("node", *node);
-            all.push(found.with("mtu", mesh.mtu).with("fitting", *largest));
+            all.push(found.with("mtu", mesh.mtu).with("fitting", advised(*largest)));
         }
         // The kernel's path MTUs are less reliable.
         if !narrow.is_empty() {
@@ -372,7 +376,7 @@ fn mtu(facts: &Facts, all: &mut Vec<Observation>) {
         .filter(|(_, path)| *path < mesh.mtu.saturating_add(WIREGUARD_OVERHEAD_BYTES))
         .collect();
     if let (true, Some(least)) =
-        (too_small.is_empty(), facts.peers.path_mtus.iter().map(|(_, mtu)| *mtu).min())
+        (too_small.is_empty() && narrowest.is_none(), facts.peers.path_mtus.iter().map(|(_, mtu)| *mtu).min())
     {
         all.push(ok(Symptom::Mtu).with("mtu", mesh.mtu).with("least", least));
     }
@@ -381,7 +385,7 @@ fn mtu(facts: &Facts, all: &mut Vec<Observation>) {
             .with("node", node.as_str())
             .with("mtu", mesh.mtu)
             .with("path_mtu", *path)
-            .with("fitting", fitting(*path))
+            .with("fitting", advised(fitting(*path)))
     }));
 }
 
@@ -442,10 +446,13 @@ fn latency(facts: &Facts, all: &mut Vec<Observation>) {
     };
     let Some((node, rtt)) = measured.into_iter().max_by(|a, b| a.1.total_cmp(&b.1)) else { return };
     let timing = Timing::new(Profile::named(&detection.profile).unwrap_or_default(), status.nodes.len());
-    let found = if !between_nodes(timing, rtt as u32).fits {
+    let found = if between_nodes(timing, rtt as u32).fits {
+        ok(Symptom::Latency)
+    } else if status.latency.as_ref().is_some_and(|it| !it.longest.fits) {
         warning(Symptom::LatencyHigh).with("node", node).with("profile", detection.profile.as_str())
     } else {
-        ok(Symptom::Latency)
+        // An average also has the delays that have passed. The status takes the quickest of several samples.
+        return;
     };
     all.push(found.with("milliseconds", format!("{rtt:.1}")).with("token", detection.token_ms));
 }

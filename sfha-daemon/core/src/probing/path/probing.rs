@@ -20,6 +20,12 @@ const LOSS_TIMEOUT: Duration = Duration::from_secs(2);
 /// A silence of this length is a break of the path, which says nothing about its loss rate.
 const BREAK: Duration = Duration::from_secs(4);
 
+/// More unanswered probes in a row than this are a break, too. They take about a second.
+const BREAK_PROBES: u32 = 4;
+
+/// The first answers may have waited for a handshake or a booting machine, so the quickest of these counts.
+const FIRST_ANSWERS: u32 = 4;
+
 /// Minimum time between two probes.
 const MIN_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -40,6 +46,8 @@ pub(super) struct Probing {
     /// Number of probes since then.
     pub unanswered: u32,
     smoothed: Option<Duration>,
+    /// Number of answers in `smoothed`.
+    samples: u32,
 }
 
 impl Probing {
@@ -55,6 +63,7 @@ impl Probing {
             answered: None,
             unanswered: 0,
             smoothed: None,
+            samples: 0,
         }
     }
 
@@ -110,13 +119,15 @@ impl Probing {
     /// Handles an answer; returns `false` if it belongs to no open probe.
     pub fn answer(&mut self, number: u32, now: Time) -> bool {
         let Some(sent) = self.sent.remove(&number) else { return false };
-        if self.answered.is_none_or(|at| now - at >= BREAK) {
-            // Probes sent before the node or the tunnel was up are not losses.
-            self.outcomes.clear();
+        if self.unanswered > BREAK_PROBES || self.answered.is_none_or(|at| now - at >= BREAK) {
+            // Probes sent while the node or the tunnel was down are not losses.
+            while self.outcomes.pop_back_if(|answered| !*answered).is_some() {}
             self.sent = self.sent.split_off(&number);
         }
         let rtt = now - sent;
+        self.samples = self.samples.saturating_add(1);
         self.smoothed = Some(match self.smoothed {
+            Some(smoothed) if self.samples <= FIRST_ANSWERS => smoothed.min(rtt),
             // Weighted as in TCP (RFC 6298): a new sample counts for an eighth.
             Some(smoothed) => (smoothed * 7 + rtt) / 8,
             None => rtt,
@@ -134,7 +145,7 @@ impl Probing {
     /// Discards the measurements after a change of the path.
     pub fn start_over(&mut self, now: Time) {
         self.sent.clear();
-        self.smoothed = None;
+        (self.smoothed, self.samples) = (None, 0);
         self.unanswered = 0;
         self.fast_since = None;
         self.next = self.next.min(now + FAST_INTERVAL);
@@ -158,10 +169,11 @@ impl Probing {
         self.answered.is_none() && self.unanswered <= 1 && !self.sent.values().any(overdue)
     }
 
-    /// Share of lost probes since the last break, in thousandths; `None` before the first answer.
+    /// Share of lost probes in thousandths; `None` before the first answer. It is always that of a whole window: one loss
+    /// among the first two probes is no rate.
     pub fn loss_permille(&self) -> Option<u16> {
         let lost = self.outcomes.iter().filter(|answered| !**answered).count();
-        (!self.outcomes.is_empty()).then(|| u16::try_from(lost * 1000 / self.outcomes.len()).unwrap_or(1000))
+        (!self.outcomes.is_empty()).then(|| u16::try_from(lost * 1000 / LOSS_WINDOW).unwrap_or(1000))
     }
 }
 
@@ -233,6 +245,42 @@ mod tests {
             }
         }
         assert_eq!(probing.loss_permille(), Some(0), "including those that became overdue later");
+    }
+
+    /// Plays that many seconds. `round_trip` gives the milliseconds for a probe by its time; `None` loses it.
+    fn played(seconds: u64, mut round_trip: impl FnMut(u64) -> Option<u64>) -> Probing {
+        let (mut probing, mut answers) = (Probing::new(at(0)), BTreeMap::new());
+        for ms in 0..seconds * 1000 {
+            if let Some(number) = probing.send(at(ms)) {
+                answers.extend(round_trip(ms).map(|time| (ms + time, number)));
+            }
+            if let Some(number) = answers.remove(&ms) {
+                probing.answer(number, at(ms));
+            }
+        }
+        probing
+    }
+
+    #[test]
+    fn what_has_passed_is_no_measurement() {
+        let after_a_boot = played(3, |ms| Some(if ms < 400 { 473 - ms / 2 } else { 1 }));
+        assert_eq!(after_a_boot.rtt(), Some(Duration::from_millis(1)));
+        let after_a_short_break = played(20, |ms| (!(10_000..12_000).contains(&ms)).then_some(1));
+        assert_eq!(after_a_short_break.loss_permille(), Some(0));
+        let after_an_early_loss = played(5, |ms| (!(900..1100).contains(&ms)).then_some(1));
+        assert_eq!(after_an_early_loss.loss_permille(), Some(16));
+    }
+
+    #[test]
+    fn what_lasts_is_measured() {
+        let mut count = 0;
+        let lossy = played(120, |_| {
+            count += 1;
+            (count % 5 != 0).then_some(1)
+        });
+        assert!(matches!(lossy.loss_permille(), Some(180..=220)), "{:?}", lossy.loss_permille());
+        let slower = played(90, |ms| Some(if ms < 30_000 { 1 } else { 200 }));
+        assert!(slower.rtt() > Some(Duration::from_millis(190)), "{:?}", slower.rtt());
     }
 
     #[test]

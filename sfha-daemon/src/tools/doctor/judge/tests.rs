@@ -237,7 +237,7 @@ fn each_problem_is_reported_once() {
         (|f| peer(f).path = "node3".into(), Warning, S::PathRelayed),
         (|f| peer(f).state = PeerState::Stale, Error, S::PathLost),
         (|f| peer(f).loss = Some(0.05), Warning, S::Loss),
-        (|f| peer(f).rtt_ms = Some(170.0), Warning, S::LatencyHigh),
+        (|f| move_away(f, 170.0), Warning, S::LatencyHigh),
         (|f| f.clock_synchronised = Some(false), Warning, S::ClockAlone),
         (|f| f.peers.clock_offsets[1].1 = -3, Warning, S::ClockSkew),
     ];
@@ -246,6 +246,28 @@ fn each_problem_is_reported_once() {
         break_it(&mut facts);
         assert_eq!(problems(&facts), [(level, symptom)], "{symptom:?}");
     }
+}
+
+fn report_long_round_trip(facts: &mut Facts) {
+    let latency = json!({"between": ["node1", "node2"], "round_trip_ms": 170, "profile": "lan", "fits": false, "takeover_ms": 1});
+    status(facts).latency = Some(serde_json::from_value(latency).unwrap());
+}
+
+fn move_away(facts: &mut Facts, rtt_ms: f64) {
+    peer(facts).rtt_ms = Some(rtt_ms);
+    report_long_round_trip(facts);
+}
+
+#[test]
+fn no_advice_contradicts_the_status() {
+    let mut facts = member();
+    peer(&mut facts).rtt_ms = Some(473.0);
+    assert_eq!(problems(&facts), []);
+
+    status(&mut facts).nodes[1].narrow_paths.insert("node3".to_owned(), 1360);
+    assert!(judge(&facts).iter().all(|it| it.code != Symptom::Mtu));
+    facts.peers.path_mtus[0].1 = 1492;
+    assert_eq!(only_problem(&facts).details["fitting"], 1360);
 }
 
 #[test]
@@ -261,6 +283,7 @@ fn without_a_mesh_corosync_measures_the_latency() {
     assert_eq!((found.code, &found.details["milliseconds"]), (Symptom::Latency, &json!("0.4")));
     // Four turns of three hops of half a round trip each: 870 ms of a token of 850.
     facts.peers.lan_rtts[0].1 = 145.0;
+    report_long_round_trip(&mut facts);
     let found = only_problem(&facts);
     assert_eq!((found.code, &found.details["node"]), (Symptom::LatencyHigh, &json!("node2")));
 }
@@ -369,7 +392,7 @@ fn observations_have_the_details_for_their_messages() {
         json!({"node": "node2", "mtu": 1420, "path_mtu": 1400, "fitting": 1320})
     );
     let mut facts = member();
-    peer(&mut facts).rtt_ms = Some(300.04);
+    move_away(&mut facts, 300.04);
     let found = only_problem(&facts);
     assert_eq!(
         serde_json::Value::Object(found.details),
