@@ -8,6 +8,7 @@
 //!  holders    whether something was on two nodes
 //!  availability  whether a majority served during one fault that lasted
 //!  promise    whether a failure is survived as soon as a status says so
+//!  homes      the faults of a home behind a router, on clusters of their own
 //! ```
 //!
 //! A round is repeated, on a new cluster, with its own seed: what the cluster was by then is not.
@@ -16,6 +17,7 @@ mod availability;
 mod changes;
 mod faults;
 mod holders;
+pub mod homes;
 mod promise;
 mod schedule;
 

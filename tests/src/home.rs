@@ -7,12 +7,13 @@ use anyhow::{Context as _, Result, ensure};
 use serde_json::Value;
 
 use crate::cluster::{CLUSTER, Cluster, MAX_WAIT, MESH_IP};
-use crate::lab::{LabOptions, Line, wait_until};
+use crate::lab::{LabOptions, Line, Nat, Node, wait_until};
 
 /// The nodes at home. The first node of the lab is the rented one.
 pub const HOME: [usize; 2] = [1, 2];
 
-const VIP: Ipv4Addr = Ipv4Addr::new(192, 168, 2, 100);
+/// The address of the VIP `web`, on the LAN.
+pub const VIP: Ipv4Addr = Ipv4Addr::new(192, 168, 2, 100);
 
 /// What the nodes at home name as their endpoints.
 #[derive(Debug, Clone, Copy)]
@@ -26,8 +27,8 @@ pub enum Endpoints {
 }
 
 /// Adds the home and its line to a lab of three nodes.
-pub fn with_home(options: LabOptions) -> LabOptions {
-    options.home(&HOME).site(&HOME[..1], Line::round_trip(Duration::from_millis(30)))
+pub fn with_home(options: LabOptions, nat: Nat) -> LabOptions {
+    options.home(&HOME, nat).site(&HOME[..1], Line::round_trip(Duration::from_millis(30)))
 }
 
 /// Forms the cluster, with a VIP that only the nodes at home may hold.
@@ -62,6 +63,16 @@ pub fn wait_for_lan(cluster: &Cluster) -> Result<()> {
     wait_until("the path on the LAN", MAX_WAIT, || uses_lan(1, 2) && uses_lan(2, 1))
         .map(drop)
         .with_context(|| format!("{:?}", HOME.map(|it| cluster.mesh(it))))
+}
+
+/// Sets the clock of sfha and its WireGuard by an offset, such as `-30m`. The first call counts from the next boot.
+pub fn set_clock(node: &Node, offset: &str) -> Result<()> {
+    let environment = "[Service]\nEnvironment=LD_PRELOAD=/usr/$LIB/faketime/libfaketimeMT.so.1 \
+        FAKETIME_TIMESTAMP_FILE=/etc/clock FAKETIME_NO_CACHE=1 FAKETIME_DONT_FAKE_MONOTONIC=1 SFHA_WIREGUARD=userspace\n";
+    for unit in ["sfha", "sfha-wg"] {
+        node.write_file(&format!("/etc/systemd/system/{unit}.service.d/clock.conf"), environment)?;
+    }
+    node.write_file("/etc/clock", offset)
 }
 
 /// Takes the line down for that time, and the IPv6 prefix with it. The VIP must stay where it is.

@@ -141,8 +141,8 @@ impl LabOptions {
     }
 
     /// Puts these nodes on one LAN behind one router. Its line is that of the first node's [site](Self::site).
-    pub fn home(mut self, nodes: &[usize]) -> Self {
-        self.routers.push((nodes.iter().copied().collect(), Nat::Cone));
+    pub fn home(mut self, nodes: &[usize], nat: Nat) -> Self {
+        self.routers.push((nodes.iter().copied().collect(), nat));
         self
     }
 

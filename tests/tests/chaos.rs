@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use sfha_tests::chaos::{Fault, Options, Schedule, Step, replay, run};
+use sfha_tests::chaos::{Fault, Options, Schedule, Step, homes, replay, run};
 
 fn number(name: &str, otherwise: u64) -> u64 {
     std::env::var(name).map_or(otherwise, |text| text.parse().unwrap_or_else(|_| panic!("{name}: {text}")))
@@ -16,6 +16,14 @@ fn random_faults_break_nothing_and_are_survived() {
         time: Duration::from_secs(number("SFHA_CHAOS_SECONDS", 60)),
     };
     let summary = run(options).unwrap_or_else(|error| panic!("{error:#}"));
+    println!("{summary:?}");
+}
+
+/// It takes a quarter of that time.
+#[test]
+fn random_faults_of_a_home_are_survived() {
+    let time = Duration::from_secs(number("SFHA_CHAOS_SECONDS", 60)) / 4;
+    let summary = homes::run(number("SFHA_CHAOS_SEED", 1), time).unwrap_or_else(|error| panic!("{error:#}"));
     println!("{summary:?}");
 }
 

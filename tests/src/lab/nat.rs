@@ -23,13 +23,15 @@ pub enum Nat {
     Cone,
     /// Another, random outside port for each destination: only the destination can use it.
     Symmetric,
+    /// A provider's NAT (CGNAT) at its worst, as a home sees it: symmetric, and an idle mapping lasts 30 s.
+    Carrier,
 }
 
 impl Nat {
     fn rule(self) -> &'static str {
         match self {
             Self::Cone => "masquerade",
-            Self::Symmetric => "masquerade random,fully-random",
+            Self::Symmetric | Self::Carrier => "masquerade random,fully-random",
         }
     }
 
@@ -53,6 +55,9 @@ impl Nat {
 
 /// Between the last bytes of the nodes and those of floating addresses.
 const FIRST_HOST: u8 = 50;
+
+/// From a router's usual address to its other one.
+const OTHER_HOST: u8 = 32;
 
 /// The port that a router forwards to the first node of the lab; the next node has the next one.
 const FIRST_PORT: usize = 51_001;
@@ -110,7 +115,13 @@ impl Router {
         let bridge = "link add lan type bridge mcast_snooping 0\nlink set lan address 02:77:00:00:01:00 up";
         netns::ip(&netns, &format!("{bridge}\naddr add {}/24 dev lan", self.gateway()))?;
         netns::nft(&netns, &Nat::table(nat.rule()))?;
-        netns::within(&netns, || fs::write("/proc/sys/net/ipv4/ip_forward", "1").context("ip_forward"))
+        netns::within(&netns, move || {
+            if nat == Nat::Carrier {
+                fs::write("/proc/sys/net/netfilter/nf_conntrack_udp_timeout_stream", "30")
+                    .context("conntrack")?;
+            }
+            fs::write("/proc/sys/net/ipv4/ip_forward", "1").context("ip_forward")
+        })
     }
 
     /// Puts a later node on its LAN.
@@ -184,9 +195,13 @@ impl Router {
         let netns = self.netns();
         let table = Nat::table(&format!("meta l4proto udp masquerade to :{port}"));
         netns::nft(&netns, &format!("delete table ip nat\n{table}"))?;
-        // Removing an address drops its masqueraded connections.
-        let configure = address::configure(FIRST_HOST + self.number());
-        netns::ip(&netns, &format!("addr flush dev eth0 scope global\n{configure}"))
+        self.reconnect(false)
+    }
+
+    /// Takes its usual public address or its other one. Removing an address drops its masqueraded connections.
+    pub(crate) fn reconnect(&self, is_other: bool) -> Result<()> {
+        let configure = address::configure(FIRST_HOST + self.number() + u8::from(is_other) * OTHER_HOST);
+        netns::ip(&self.netns(), &format!("addr flush dev eth0 scope global\n{configure}"))
     }
 
     pub(crate) fn set_plugged(&self, plugged: bool) -> Result<()> {

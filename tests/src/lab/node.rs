@@ -122,6 +122,12 @@ impl Node {
         self.router().context("the node has no router")?.set_online(is_online)
     }
 
+    /// Its router forgets all connections, and gets its usual public address or another one. Forwarded ports only work at
+    /// the usual one.
+    pub fn reconnect(&self, has_other_address: bool) -> Result<()> {
+        self.router().context("the node has no router")?.reconnect(has_other_address)
+    }
+
     /// The far end of the node's cable: on the switch, or on its router.
     fn set_carrier(&self, carrier: bool) -> Result<()> {
         match self.router() {

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use sfha_proto::mesh::TokenMade;
 use sfha_tests::cluster::{Cluster, MAX_WAIT};
-use sfha_tests::home::{Endpoints, HOME, form, outlive_break, wait_for_lan, with_home};
-use sfha_tests::lab::{LabOptions, wait_until};
+use sfha_tests::home::{Endpoints, HOME, form, outlive_break, set_clock, wait_for_lan, with_home};
+use sfha_tests::lab::{LabOptions, Nat, wait_until};
 
 use crate::common::{rounds, stays};
 
@@ -13,7 +13,7 @@ use crate::common::{rounds, stays};
 const BREAK: Duration = Duration::from_secs(8);
 
 fn fresh() -> Cluster {
-    Cluster::fresh(with_home(LabOptions::unique("home"))).unwrap()
+    Cluster::fresh(with_home(LabOptions::unique("home"), Nat::Cone)).unwrap()
 }
 
 fn formed(endpoints: Endpoints) -> Cluster {
@@ -69,22 +69,16 @@ fn a_blocked_lan_is_named_and_its_trials_interrupt_nothing() {
 #[test]
 fn a_node_that_boots_with_a_late_clock_returns_once_it_is_set() {
     let cluster = formed(Endpoints::Detected);
-    let environment = "[Service]\nEnvironment=LD_PRELOAD=/usr/$LIB/faketime/libfaketimeMT.so.1 \
-        FAKETIME_TIMESTAMP_FILE=/etc/clock FAKETIME_NO_CACHE=1 FAKETIME_DONT_FAKE_MONOTONIC=1 SFHA_WIREGUARD=userspace\n";
     let nodes = HOME.map(|it| cluster.node(it));
     for node in nodes {
-        for unit in ["sfha", "sfha-wg"] {
-            node.write_file(&format!("/etc/systemd/system/{unit}.service.d/clock.conf"), environment)
-                .unwrap();
-        }
-        node.write_file("/etc/clock", "-30m").unwrap();
+        set_clock(node, "-30m").unwrap();
         node.cut().unwrap();
     }
     // The rented node can no longer call them.
     nodes[0].rebind(52_001).unwrap();
     nodes[0].boot().unwrap();
     stays("the refusal", BREAK, || cluster.agreed(&[0, 1]).is_none());
-    nodes[0].sh("echo +0 >/etc/clock").unwrap();
+    set_clock(nodes[0], "+0").unwrap();
     cluster.wait_in_step(&[0, 1], MAX_WAIT).unwrap();
 }
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 use sfha_tests::application::{Fault, play, traps};
 use sfha_tests::cluster::Cluster;
 use sfha_tests::home;
-use sfha_tests::lab::{Lab, LabOptions};
+use sfha_tests::lab::{Lab, LabOptions, Nat};
 
 use crate::steps::{BACKENDS, MixedCluster, skip_system_call_filters};
 use crate::watchdog::Watched;
@@ -36,7 +36,7 @@ fn a_cluster_of_both_backends() {
 fn a_home_with_forwarded_ports() {
     only_here();
     skip_system_call_filters();
-    let cluster = Cluster::on(Lab::up(&LabOptions::named("home").home(&home::HOME)).unwrap());
+    let cluster = Cluster::on(Lab::up(&LabOptions::named("home").home(&home::HOME, Nat::Cone)).unwrap());
     home::form(&cluster, home::Endpoints::Forwarded, "wan").unwrap();
     assert_eq!(cluster.mesh(1).unwrap().backend, sfha_proto::mesh::Backend::Kernel);
     home::wait_for_lan(&cluster).unwrap();
