@@ -43,7 +43,7 @@ impl Writer<'_> {
             fs::create_dir_all(&all)
                 .and_then(|()| btrfs::snapshot(&current, &snapshot, btrfs::Access::ReadOnly))
         };
-        reserve::lend(self.top(), || Ok(take()?))?;
+        self.syncing(|| reserve::lend(self.top(), || Ok(take()?)))?;
         Ok((snapshot, self.settings().volume.folders))
     }
 }

@@ -27,6 +27,14 @@ fn access(is_writable: bool) -> Access {
 }
 
 impl Writer<'_> {
+    /// Does work that waits for nothing but the volume's disk. No other sync can show a stall meanwhile.
+    pub(super) fn syncing<T>(&self, work: impl FnOnce() -> T) -> T {
+        self.memory().activity.is_syncing = true;
+        let outcome = work();
+        self.memory().activity.is_syncing = false;
+        outcome
+    }
+
     fn carry_out(&self, step: Step<'_>) -> Result<()> {
         let top = self.top();
         match step {
@@ -81,11 +89,15 @@ impl Writer<'_> {
 
 impl Disk for Writer<'_> {
     fn apply(&self, step: Step<'_>) -> Result<()> {
-        self.memory().activity.is_syncing =
-            matches!(step, Step::Record(_) | Step::Sync | Step::Snapshot { .. });
-        let outcome = self.carry_out(step);
-        self.memory().activity.is_syncing = false;
-        outcome
+        match step {
+            // These also wait for other programs.
+            Step::CopyFolder { .. }
+            | Step::NoteProject(_)
+            | Step::RestoreProject(_)
+            | Step::Mount(_)
+            | Step::Unmount => self.carry_out(step),
+            _ => self.syncing(|| self.carry_out(step)),
+        }
     }
 
     fn memory(&self) -> MutexGuard<'_, Memory> {
