@@ -127,10 +127,14 @@ impl Driver {
         answer
     }
 
-    /// The server would not react to a stop. Redis gets its time all the same: it may have data that is on no disk.
+    /// The server would not react to a stop.
     pub fn needs_kill(&self, service: &Service) -> bool {
-        self.is_hung.load(Ordering::Relaxed)
-            && service.replicas.as_ref().is_some_and(|it| it.driver != Kind::Redis)
+        self.is_hung.load(Ordering::Relaxed) && Self::may_kill(service)
+    }
+
+    /// Redis gets its time even if it hangs: it may have data that is on no disk.
+    pub fn may_kill(service: &Service) -> bool {
+        service.replicas.as_ref().is_some_and(|it| it.driver != Kind::Redis)
     }
 
     /// Killed processes of the server may still wait for their disk.

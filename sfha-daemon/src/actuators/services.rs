@@ -377,10 +377,15 @@ impl Task {
     async fn stop(&self, service: &Service) -> Result<(), ResourceProblem> {
         clock::give_way().await;
         let started = self.kept.add_for_stop(&self.name, service);
-        if self.kill_if_stalled(service).await {
+        if self.kill_if_stalled(service, self.driver.needs_kill(service)).await {
             return Ok(());
         }
-        if let Err(remains) = stop::stop(&self.systemd, &self.kept, &self.name, &started).await {
+        if let Err(remains) = stop::attempt(&self.systemd, &self.kept, &self.name, &started).await {
+            // The disk may have stalled too late for anything to notice it before the stop.
+            if self.kill_if_stalled(service, Driver::may_kill(service)).await {
+                return Ok(());
+            }
+            stop::note_failure(&self.kept, &self.name, &remains);
             if !is_standby(&self.name) {
                 // Fails once the event loop has ended.
                 let _ = self.events.send(Event::StopFailed { name: self.name.clone(), remains });

@@ -107,10 +107,12 @@ impl Task {
 
     /// A process that waits for a stalled disk cannot end, but once it is killed it never runs again. Its last write can only
     /// reach this node's copy. The service stays on the list, and the guard keeps it from restarting.
-    pub(super) async fn kill_if_stalled(&self, service: &Service) -> bool {
+    ///
+    /// A database has no counters that show a stall. If it `is_hung`, it is killed to find out.
+    pub(super) async fn kill_if_stalled(&self, service: &Service, is_hung: bool) -> bool {
         let is_stalled = match Volume::of(&self.systemd, &self.name, service) {
             Some(volume) => volume.has_stalled().await,
-            None => self.driver.needs_kill(service) && self.survives_its_kill(service).await,
+            None => is_hung && self.survives_its_kill(service).await,
         };
         let kill = async {
             let groups = self.groups(service).await?;

@@ -28,21 +28,29 @@ const STOP_RETRY_INTERVAL: Duration = Duration::from_millis(200);
 /// # Errors
 /// What may still run.
 pub async fn stop(systemd: &Systemd, kept: &Kept, name: &str, started: &Started) -> Result<(), Remains> {
-    let stop = Stop { systemd, kept, name, unit: &started.unit, limit: started.stop_timeout() };
-    let outcome = stop.run().await;
-    if let Err(Remains { unit, reason, processes }) = &outcome {
-        kept.note(name, |evidence| evidence.has_failed = true);
-        let remedy = match reason {
-            RemainsReason::Running => "end these processes; sfha keeps trying",
-            RemainsReason::Stopping => "wait for the unit's stop command; sfha keeps trying",
-            RemainsReason::CommandFailed | RemainsReason::ClientKilled => {
-                "stop by hand what the unit has started, then run: sfha service cleanup"
-            }
-            RemainsReason::Agent | RemainsReason::Unknown => "see the unit's journal; sfha keeps trying",
-        };
-        warn!(service = name, unit, ?reason, ?processes, remedy, "stop failed: it starts on no other node");
-    }
-    outcome
+    attempt(systemd, kept, name, started).await.inspect_err(|remains| note_failure(kept, name, remains))
+}
+
+/// The same, for a caller that may still have another way to end the service.
+///
+/// # Errors
+/// What may still run.
+pub async fn attempt(systemd: &Systemd, kept: &Kept, name: &str, started: &Started) -> Result<(), Remains> {
+    Stop { systemd, kept, name, unit: &started.unit, limit: started.stop_timeout() }.run().await
+}
+
+/// Records and logs that a stop has failed.
+pub fn note_failure(kept: &Kept, name: &str, Remains { unit, reason, processes }: &Remains) {
+    kept.note(name, |evidence| evidence.has_failed = true);
+    let remedy = match reason {
+        RemainsReason::Running => "end these processes; sfha keeps trying",
+        RemainsReason::Stopping => "wait for the unit's stop command; sfha keeps trying",
+        RemainsReason::CommandFailed | RemainsReason::ClientKilled => {
+            "stop by hand what the unit has started, then run: sfha service cleanup"
+        }
+        RemainsReason::Agent | RemainsReason::Unknown => "see the unit's journal; sfha keeps trying",
+    };
+    warn!(service = name, unit, ?reason, ?processes, remedy, "stop failed: it starts on no other node");
 }
 
 /// Adds what the running processes of a service show.

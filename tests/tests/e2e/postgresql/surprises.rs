@@ -1,7 +1,7 @@
 //! Set-ups that differ from the package's defaults, and what the status says about them.
 
 use sfha_tests::application::stall::{Stall, add_disk};
-use sfha_tests::cluster::VIP;
+use sfha_tests::cluster::{MAX_WAIT, VIP};
 use sfha_tests::database::{self, DATA, UNIT, sql, wait_in_sync};
 use sfha_tests::lab::{Debian, Node};
 
@@ -150,5 +150,13 @@ fn a_primary_leaves_a_stalled_disk_and_returns_later() {
     all_ok(cluster);
     run(first, "sfha failover db --to node1");
     writer.wait_written().unwrap();
-    writer.check(first).unwrap();
+
+    // This time, its stop begins before anything has noticed the disk.
+    all_ok(cluster);
+    let stall = Stall::begin(first, disk).unwrap();
+    let moved = first.exec_within(3 * MAX_WAIT, &["sfha", "failover", "db", "--to", "node2"]).unwrap();
+    assert!(moved.success(), "{moved:?}");
+    writer.wait_written().unwrap();
+    drop(stall);
+    writer.check(all_ok(cluster)[0]).unwrap();
 }
