@@ -60,7 +60,7 @@ fn snapshots_lose_nothing_silently() {
 }
 
 /// Its processes hang in their writes, and cannot end.
-fn leave_a_stalled_disk(application: Application) {
+fn leave_a_stalled_disk(application: Application, to: &str) {
     let site = Site::new(application).unwrap();
     let (cluster, first) = (&site.cluster, site.cluster.node(0));
     add_disk(first, VOLUMES).unwrap();
@@ -68,17 +68,18 @@ fn leave_a_stalled_disk(application: Application) {
     site.repair().unwrap();
     let uploader = Uploader::start(&site, VIP.parse().unwrap()).unwrap();
     let stall = Stall::begin(first, VOLUMES).unwrap();
-    // The service may leave by itself before this move can begin.
-    let moved = first
-        .exec_within(3 * MAX_WAIT, &["sfha", "--lang", "en", "failover", "app", "--to", "node3"])
-        .unwrap();
+    // The service leaves by itself before this move can begin, and goes to the second node.
+    let moved =
+        first.exec_within(3 * MAX_WAIT, &["sfha", "--lang", "en", "failover", "app", "--to", to]).unwrap();
+    assert!(moved.success(), "{moved:?}");
     assert!(moved.stderr.contains("dmesg") && moved.stderr.contains("may lack its last writes"), "{moved:?}");
     wait_service(cluster, 1, "the disk's name", |it| it.copies[0].problem == Some("disk-stalled".into()))
         .unwrap();
     assert_ne!(wait_in_sync(cluster, &[1, 2]).unwrap(), 0);
     uploader.wait_written().unwrap();
     let history = cluster.node(1).sh("sfha --lang en history").unwrap();
-    assert!(history.contains("the disk with its data has stalled"), "{history}");
+    let since = history.split_once("the disk with its data has stalled").map(|(_, since)| since);
+    assert!(since.is_some_and(|it| !it.contains("on node1 is in sync")), "{history}");
     for command in ["sfha failover app --to node1", "sfhad volume-run app true"] {
         let said = first.sh(&format!("! SFHA_LANG=en {command} 2>&1")).unwrap();
         assert!(said.contains("dmesg"), "{said}");
@@ -93,10 +94,10 @@ fn leave_a_stalled_disk(application: Application) {
 
 #[test]
 fn a_unit_leaves_a_stalled_disk_and_returns_later() {
-    leave_a_stalled_disk(Application::Plain);
+    leave_a_stalled_disk(Application::Plain, "node2");
 }
 
 #[test]
 fn a_project_leaves_a_stalled_disk_and_returns_later() {
-    leave_a_stalled_disk(Application::MediaWiki);
+    leave_a_stalled_disk(Application::MediaWiki, "node3");
 }

@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use serde_json::Value;
-use sfha_proto::ErrorCode;
 use sfha_proto::compat::Feature;
 use sfha_proto::documents;
-use sfha_proto::message::{FailoverDone, FailoverParams, NodeParams, method};
+use sfha_proto::message::{FailoverDone, FailoverParams, Moved, NodeParams, method};
 use sfha_proto::replication::{CopyState, CopyStatus, DriverProblem};
 use sfha_proto::status::{ClusterStatus, Phase, ResourceProblem, ServiceStatus};
+use sfha_proto::{ErrorCode, SCHEMA};
 use tokio::time::Instant;
 
 use super::{CHANGE_TIMEOUT, ask, call, session, show, simulate, status};
@@ -37,8 +37,13 @@ pub async fn failover(global: &Global, params: FailoverParams) -> Result<(), Pro
     if ask::asks(global) {
         confirm(global, &params).await?;
     }
-    let mut done: FailoverDone = match explained(global, move_when_caught_up(global, &params)).await {
+    let begun = Instant::now();
+    let (outcome, takeovers) = explained(global, move_when_caught_up(global, &params)).await;
+    let mut done: FailoverDone = match outcome {
         Ok(done) => done,
+        Err(problem) if problem.is(ErrorCode::AlreadySo) => {
+            as_moves(takeovers, &params, begun).ok_or(problem)?
+        }
         Err(problem) if problem.is(ErrorCode::StopFailed) => {
             return Err(with_remains(global, problem).await);
         }
@@ -87,23 +92,40 @@ async fn move_when_caught_up(global: &Global, params: &FailoverParams) -> Result
     }
 }
 
-/// Waits for a move, with a note if it takes long, and another if a holder's disk is the cause.
-async fn explained<T>(global: &Global, moving: impl Future<Output = T>) -> T {
+/// Waits for a move, with a note if it takes long, and another if a holder's disk is the cause. Also returns the services that
+/// have left such a disk meanwhile.
+async fn explained<T>(global: &Global, moving: impl Future<Output = T>) -> (T, Vec<Moved>) {
     let mut moving = std::pin::pin!(moving);
     if let Ok(done) = tokio::time::timeout(PROGRESS_DELAY, &mut moving).await {
-        return done;
+        return (done, Vec::new());
     }
-    if global.json {
-        return moving.await;
+    if !global.json {
+        paint::err(&t!("moving"));
     }
-    paint::err(&t!("moving"));
     let services = async || status(global).await.map(|status| status.services).unwrap_or_default();
     let (before, done) = tokio::join!(services(), moving);
+    let mut takeovers = Vec::new();
     for service in services().await {
-        let holder = before.iter().find(|it| it.name == service.name).and_then(|it| it.holder.as_deref());
-        failed_disk(&service, holder).into_iter().for_each(super::note);
+        let holder = before.iter().find(|it| it.name == service.name).and_then(|it| it.holder.clone());
+        let lines = failed_disk(&service, holder.as_deref());
+        if let Some(to) = service.holder.filter(|it| !lines.is_empty() && holder.as_ref() != Some(it)) {
+            takeovers.push(Moved { name: service.name, from: holder, to });
+        }
+        lines.into_iter().for_each(super::note);
     }
-    done
+    (done, takeovers)
+}
+
+/// The takeovers that have done what the operator has asked for.
+fn as_moves(mut moves: Vec<Moved>, params: &FailoverParams, begun: Instant) -> Option<FailoverDone> {
+    moves.retain(|it| params.to.as_ref() == Some(&it.to));
+    Some(FailoverDone {
+        schema: SCHEMA,
+        moved: moves.iter().map(|it| it.name.clone()).collect(),
+        to: moves.first()?.to.clone(),
+        elapsed_ms: u64::try_from(begun.elapsed().as_millis()).unwrap_or_default(),
+        moves,
+    })
 }
 
 /// A service leaves the failed disk of its `holder` without a last snapshot, also if an operator has asked for the move.
@@ -171,7 +193,7 @@ async fn confirm(global: &Global, params: &FailoverParams) -> Result<(), Problem
 
 pub async fn standby(global: &Global, node: Option<String>) -> Result<(), Problem> {
     let _: Value = call(global, method::STANDBY, &NodeParams { node: node.clone() }, CHANGE_TIMEOUT).await?;
-    let text = explained(global, emptied(global, node.as_deref())).await;
+    let (text, _) = explained(global, emptied(global, node.as_deref())).await;
     show(global, &documents::done(), |_, _| format!("{text}\n"))
 }
 
