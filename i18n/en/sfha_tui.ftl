@@ -3622,7 +3622,7 @@ copy-warning = { $name } on { $nodes }: { $code ->
         [other-collation] the indexes of { $names } were built with another version of glibc or ICU, and may give wrong results. Run the same system on all nodes, then REINDEX and ALTER DATABASE NAME REFRESH COLLATION VERSION.
         [old-dump] Redis has resumed from its dump of { $names }, and any later writes are lost. Set appendonly yes to keep them next time.
         [slow-save] a stop may leave too little time to save the data. Set stop_timeout to { $names }.
-        [low-space] the disk of { $names } is almost full. Free some space.
+        [low-space] the disk of { $names } is full or almost full. Free some space.
         [other-port] port { $names } is not the one that the copies connect to. Change it back, or remove the service and add it again.
         [archive-fails] archiving is stuck at { $names }, and the disk will fill up. Check archive_command.
         [volume-filling] the volume is at least { $names }% full. Enlarge it: sfha volume grow { $name } SIZE
@@ -3642,7 +3642,7 @@ operation = { $kind ->
        *[other] Operation “{ $kind }” on { $name }
     }
 operation-step = { $step ->
-        [address] waiting for its VIP
+        [address] finishing, once its VIP is active if it has one
         [precopy] copying the files on { $nodes } while the application runs
         [import] the application is stopped while { $nodes } copies the rest and waits for open files
         [replicate] sending the data to the other nodes
@@ -3787,7 +3787,7 @@ volume-wear = Each node writes up to { $bytes } a day to its disk.{ $interval ->
         [no-value] {""}
        *[other] {" "}To spare an SSD, set replicas.interval to { $interval } in config.yml; a failure then loses that much.
     }
-volume-outdated-layout = On { $nodes }, the volume has an older layout, which writes more and slows databases down. { $role ->
+volume-outdated-layout = On { $nodes }, the volume has an older layout, which writes more and slows databases down. A converted copy starts without earlier snapshots, and one with kept snapshots is not converted. { $role ->
         [primary] To convert it, move the service first, and then run:
        *[replica] To convert a copy:
     } sfha service rebuild { $name } { $node }

@@ -3637,7 +3637,7 @@ copy-warning = { $name } sur { $nodes } : { $code ->
         [other-collation] les index de { $names } ont été construits avec une autre version de glibc ou d’ICU, et peuvent donner des résultats faux. Installez le même système sur tous les nœuds, puis lancez REINDEX et ALTER DATABASE NOM REFRESH COLLATION VERSION.
         [old-dump] Redis est reparti de son fichier RDB du { $names } ; les écritures ultérieures sont perdues. Pour l’éviter, réglez appendonly yes.
         [slow-save] un arrêt risque d’interrompre l’enregistrement des données. Portez stop_timeout à { $names }.
-        [low-space] le disque de { $names } est presque plein. Libérez de l’espace.
+        [low-space] le disque de { $names } est plein ou presque. Libérez de l’espace.
         [other-port] le port { $names } n’est pas celui qu’utilisent les copies. Rétablissez l’ancien, ou retirez le service puis ajoutez-le de nouveau.
         [archive-fails] l’archivage est bloqué sur { $names }, et le disque va se remplir. Vérifiez archive_command.
         [volume-filling] le volume est plein à au moins { $names } %. Agrandissez-le : sfha volume grow { $name } TAILLE
@@ -3657,7 +3657,7 @@ operation = { $kind ->
        *[other] Opération « { $kind } » sur { $name }
     }
 operation-step = { $step ->
-        [address] en attente de sa VIP
+        [address] dernière étape, dès que son éventuelle VIP est active
         [precopy] copie des fichiers sur { $nodes }, application en marche
         [import] application arrêtée, le temps que { $nodes } copie le reste et attende les fichiers ouverts
         [replicate] envoi des données aux autres nœuds
@@ -3802,7 +3802,7 @@ volume-wear = Chaque nœud écrit jusqu’à { $bytes } par jour sur son disque.
         [no-value] {""}
        *[other] {" "}Pour ménager un SSD, réglez replicas.interval sur { $interval } dans config.yml ; une panne fera perdre autant.
     }
-volume-outdated-layout = Sur { $nodes }, le volume a une ancienne disposition, qui écrit davantage et ralentit les bases de données. { $role ->
+volume-outdated-layout = Sur { $nodes }, le volume a une ancienne disposition, qui écrit davantage et ralentit les bases de données. Une copie convertie repart sans ses anciens instantanés, et celle qui a des instantanés conservés n’est pas convertie. { $role ->
         [primary] Pour le convertir, basculez d’abord le service, puis lancez :
        *[replica] Pour convertir une copie :
     } sfha service rebuild { $name } { $node }
