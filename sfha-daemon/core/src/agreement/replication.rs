@@ -155,14 +155,9 @@ impl Ledger {
     /// The record only drops a failed copy of a volume while the service runs.
     #[must_use]
     pub fn has_failed_volume(&self, state: &ClusterState, name: &str, node: NodeId) -> bool {
-        // A copy on a failed disk leaves that state whenever it is tried again.
-        let has_failed = |copy: &CopyReport| {
-            copy.state == CopyState::Failed
-                || matches!(copy.problem, Some(DriverProblem::DiskStalled | DriverProblem::DiskError))
-        };
         state.volume_of(name).is_some()
             && state.copies.get(name).is_some_and(|it| it.primary != node)
-            && self.copy(name, node).is_some_and(has_failed)
+            && self.copy(name, node).is_some_and(|it| it.state == CopyState::Failed)
     }
 
     /// The copy would get the last writes of a primary that stops now.

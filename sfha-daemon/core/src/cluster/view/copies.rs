@@ -54,7 +54,8 @@ impl View<'_> {
                 stale_since: record
                     .filter(|_| !is_async)
                     .and_then(|record| of_node(&record.stale_since, node)),
-                behind: self.ledger.is_behind(self.state, name, node),
+                behind: self.ledger.is_behind(self.state, name, node)
+                    && !self.ledger.has_failed_volume(self.state, name, node),
                 volume: copy.and_then(|copy| copy.volume().cloned()),
                 percent: copy.and_then(|copy| copy.percent),
                 problem: copy.and_then(|copy| copy.problem.clone()),
