@@ -142,15 +142,18 @@ fn commands_are_refused_without_quorum() {
 }
 
 #[test]
-fn one_daemon_of_three_serves_vips_and_takes_no_commands() {
+fn one_daemon_of_three_takes_no_commands_and_no_vips_until_a_second_one_starts() {
     let mut lab = Lab::off(3);
     lab.form(&[1, 2, 3]);
     lab.start(2);
     lab.pass(5000);
-    assert_eq!(lab.holders("a"), [2]);
+    assert!(lab.holders("a").is_empty());
     lab.propose(2, 1, add_vip("c", 102));
     assert_eq!(lab.code(1), Some(ErrorCode::NoQuorum));
     assert_eq!(lab.disks[&2].epoch, 0);
+    lab.start(1);
+    lab.pass(10_000);
+    assert_eq!(lab.holders("a").len(), 1);
 }
 
 #[test]

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use sfha_proto::status::Phase;
+
 use super::harness::{DAEMON_LOST, Lab, add_vip};
 use crate::ids::Ring;
 use crate::{Command, Event, GroupMessage, LeaveReason, Member, NodeId};
@@ -55,14 +57,17 @@ fn quorum_that_comes_back_in_the_same_group_is_agreed_on_anew() {
     lab.form(&[1, 3]);
     lab.start(1);
     lab.pass(5000);
-    assert_eq!(lab.holders("a"), [1]);
+    let is_operational = |lab: &Lab| lab.nodes[&1].status().phase == Phase::Operational;
+    assert!(is_operational(&lab));
     // Node 3, which has no daemon, goes to the other side, where somebody takes the VIPs, and comes back.
     lab.form(&[1]);
-    assert!(lab.holders("a").is_empty());
+    assert!(!is_operational(&lab));
     lab.form(&[1, 3]);
-    assert!(lab.holders("a").is_empty());
+    assert!(!is_operational(&lab));
     lab.pass(DAEMON_LOST + 300);
-    assert_eq!(lab.holders("a"), [1]);
+    assert!(is_operational(&lab));
+    // No other daemon can tell it what that side has recorded.
+    assert!(lab.holders("a").is_empty());
 }
 
 #[test]
