@@ -75,7 +75,8 @@ fn fill_and_half_empty(with_small_files: bool) {
     assert!(!with_small_files || (0..99).any(|round| create(&round.to_string()) != 0));
     unit.stop();
     unit.lead(2);
-    unit.in_folder("rm big*[0-6]");
+    // A snapshot in the middle of the removal would keep a part of the room.
+    unit.in_folder("pkill -STOP -x sfhad; rm big*[0-6]; pkill -CONT -x sfhad");
     wait_for((true, 1 << 30), || {
         let volume = unit.position().volume.unwrap();
         (volume.free_bytes > 100 << 20, volume.size_bytes)
