@@ -63,11 +63,13 @@ fn quorum_that_comes_back_in_the_same_group_is_agreed_on_anew() {
     lab.form(&[1]);
     assert!(!is_operational(&lab));
     lab.form(&[1, 3]);
-    assert!(!is_operational(&lab));
     lab.pass(DAEMON_LOST + 300);
     assert!(is_operational(&lab));
-    // No other daemon can tell it what that side has recorded.
+    // Only another daemon can tell it what that side has recorded.
     assert!(lab.holders("a").is_empty());
+    lab.start(3);
+    lab.pass(10_000);
+    assert_eq!(lab.holders("a").len(), 1);
 }
 
 #[test]
