@@ -119,8 +119,10 @@ impl World {
             Action::ConfirmStopped { .. } => {}
             Action::EndLeases => self.end_leases(node),
             Action::EndRestore => drop(self.database.restored.remove(&node)),
-            Action::StoreUpgraded { nodes } => self.remember(node, |machine| machine.upgraded = nodes),
-            Action::StoreLeases { leases } => self.remember(node, |machine| machine.last_leases = leases),
+            Action::StoreUpgraded { nodes } => self.remember(node, |machine| machine.notes.upgraded = nodes),
+            Action::StoreLeases { leases } => {
+                self.remember(node, |machine| machine.notes.last_leases = leases)
+            }
             Action::StartStandbyUnit { id, .. } => self.set_standby_unit(node, id, true),
             Action::StopStandbyUnit { id, .. } => self.set_standby_unit(node, id, false),
             Action::ReportPresence { nodes, presence } => {

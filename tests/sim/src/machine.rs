@@ -90,8 +90,7 @@ pub struct Machine {
     /// The state that a fresh process reads.
     pub disk: ClusterState,
     /// What else it reads.
-    pub last_leases: UnitLeases,
-    pub upgraded: BTreeSet<NodeId>,
+    pub notes: Notes,
     /// Addresses that answer as long as there is power.
     pub addresses: BTreeMap<IpAddr, Address>,
     /// Units that a daemon started and that were not stopped.
@@ -129,6 +128,15 @@ pub struct Machine {
     pub disk_full: u64,
     /// Until when its parts do not answer.
     pub hangs: Hangs,
+}
+
+/// What a daemon stores beside the state.
+#[derive(Debug, Clone, Default)]
+pub struct Notes {
+    /// The last leases of units.
+    pub last_leases: UnitLeases,
+    /// The nodes that have run a release with leases.
+    pub upgraded: BTreeSet<NodeId>,
 }
 
 /// Until when something does not answer.
@@ -226,8 +234,7 @@ impl Machine {
             watchdog: Watchdog::default(),
             power_loss: PowerLoss::default(),
             guard: Guard::default(),
-            last_leases: UnitLeases::new(),
-            upgraded: BTreeSet::new(),
+            notes: Notes::default(),
             version: Version::Current,
             died: BTreeMap::new(),
             daemon: None,

@@ -38,7 +38,7 @@ impl World {
             Log { start, turns: Vec::new(), cut: false }
         });
         machine.daemon = Some(Daemon::new(pid, self.now, Cluster::new(settings, machine.disk.clone()), log));
-        let (leases, nodes) = (machine.last_leases.clone(), machine.upgraded.clone());
+        let (leases, nodes) = (machine.notes.last_leases.clone(), machine.notes.upgraded.clone());
         if !leases.is_empty() {
             self.push(node, 0, 0, Event::LastLeases { leases });
         }
