@@ -152,7 +152,7 @@ pub struct QuorumStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("nullable" = true))]
     pub device: Option<QuorumDevice>,
-    /// What a node needs to keep its resources. Absent before 0.5.0.
+    /// What a node needs to keep its resources. Absent from an older daemon.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub holds_by: Option<HoldRule>,
 }
@@ -160,9 +160,9 @@ pub struct QuorumStatus {
 crate::code::codes! {
     /// What a node needs to keep its resources.
     HoldRule {
-        /// The cluster has fewer than three nodes, a quorum device, or a member that is older than 0.4.0.
+        /// The cluster has fewer than three nodes, a quorum device, or a member whose release has no leases.
         Quorum = "quorum",
-        /// A missing node may be older than 0.4.0.
+        /// A missing node may run a release without leases.
         QuorumAndLease = "quorum-and-lease",
         /// A majority has answered it recently, whatever Corosync reports.
         Lease = "lease",
