@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use sfha_proto::status::Phase;
 
 use super::harness::{DAEMON_LOST, Lab, add_vip};
+use crate::config::qdevice::{Algorithm, Qdevice, Tls};
 use crate::ids::Ring;
 use crate::{Command, Event, GroupMessage, LeaveReason, Member, NodeId};
 
@@ -70,6 +71,26 @@ fn quorum_that_comes_back_in_the_same_group_is_agreed_on_anew() {
     lab.start(3);
     lab.pass(10_000);
     assert_eq!(lab.holders("a").len(), 1);
+}
+
+/// With a quorum device, a lone daemon may take resources, so only the new round makes it wait.
+#[test]
+fn a_lone_daemon_whose_quorum_comes_back_waits_for_the_other_side() {
+    let mut lab = Lab::off(3);
+    for state in lab.disks.values_mut() {
+        state.corosync.qdevice =
+            Some(Qdevice { host: "q".into(), port: 5403, algorithm: Algorithm::Lms, tls: Tls::Off });
+    }
+    lab.form(&[1, 3]);
+    lab.start(1);
+    lab.pass(30_000);
+    assert_eq!(lab.holders("a"), [1]);
+    lab.form(&[1]);
+    lab.pass(30_000);
+    lab.form(&[1, 3]);
+    assert!(lab.holders("a").is_empty());
+    lab.pass(30_000);
+    assert_eq!(lab.holders("a"), [1]);
 }
 
 #[test]
