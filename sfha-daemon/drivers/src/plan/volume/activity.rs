@@ -95,6 +95,21 @@ mod tests {
     }
 
     #[test]
+    fn a_long_sync_is_only_a_stall_if_the_disk_ends_no_request() {
+        let has_stalled = |seconds_between_writes: u64| {
+            let (mut activity, start) =
+                (Activity { is_syncing: true, ..Activity::default() }, Instant::now());
+            (0..100).any(|second| {
+                let counters =
+                    Counters { ended: [0, second / seconds_between_writes], ..Counters::default() };
+                activity.observe(counters, start + Duration::from_secs(second));
+                activity.has_stalled()
+            })
+        };
+        assert_eq!([1, 14, 20].map(has_stalled), [false, false, true]);
+    }
+
+    #[test]
     fn a_disk_that_is_idle_or_slow_or_on_a_paused_machine_has_not_stalled() {
         let frozen = |second| Counters { ended: [second, 0], waiting: [0, 1], ..Counters::default() };
         assert!(after(0..16, frozen).has_stalled());
