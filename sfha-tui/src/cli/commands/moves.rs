@@ -157,7 +157,7 @@ async fn with_remains(global: &Global, problem: Problem) -> Problem {
 async fn with_copy_problems(global: &Global, problem: Problem, params: &FailoverParams) -> Problem {
     let name = problem.details.get("resource").and_then(Value::as_str).unwrap_or_default();
     let Ok(service) = copies::find(&session(global), name).await else { return problem };
-    let is_meant = |it: &&CopyStatus| it.problem.is_some() && params.to.iter().all(|to| *to == it.node);
+    let is_meant = |it: &&CopyStatus| params.to.as_ref().map_or(it.problem.is_some(), |to| *to == it.node);
     let lines = service
         .copies
         .iter()
