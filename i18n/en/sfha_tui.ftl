@@ -3748,7 +3748,7 @@ plan-last-holder = { $name } last ran on { $node }, whose data may be newer. To 
 plan-check-passes = The health check passes on { $node }.
 plan-check-fails = The health check fails on { $node } now: { $why }. If it keeps failing, the cluster treats that as an outage.
 ask-database = Replicate this database?
-ask-rebuild = Replace the data of { $name } on { $node } by a copy of the primary's? It will be moved aside, not deleted. A volume in sync is compared first, and stays if it is equal.
+ask-rebuild = Replace the data of { $name } on { $node } by a copy of the primary's? It will be moved aside, not deleted. A volume in sync that needs no conversion is only compared, and stays if it is equal.
 loss-of-folder = { $node } has not received { $path }. Its own folder of that name will take its place, and must exist.
 ask-accept-loss = { $since ->
         [async] The asynchronous copy of { $node } becomes the primary of { $name }. Writes that it has not received are lost.
@@ -3787,10 +3787,17 @@ volume-wear = Each node writes up to { $bytes } a day to its disk.{ $interval ->
         [no-value] {""}
        *[other] {" "}To spare an SSD, set replicas.interval to { $interval } in config.yml; a failure then loses that much.
     }
-volume-outdated-layout = On { $nodes }, the volume has an older layout, which writes more and slows databases down. A converted copy starts without earlier snapshots, and one with kept snapshots is not converted. { $role ->
+volume-outdated-layout = On { $nodes }, the volume has an older layout, which writes more and slows databases down.
+conversion-next = { $role ->
         [primary] To convert it, move the service first, and then run:
        *[replica] To convert a copy:
     } sfha service rebuild { $name } { $node }
+conversion-has-kept = A rebuild does not convert the copy on { $node } while it has kept snapshots. Save what you need from them, then run: sfha volume forget { $name } SNAPSHOT
+conversion-lacks-room = A rebuild does not convert the copy on { $node }, because a second image does not fit. Free { $size } in /var/lib/sfha-volumes on that node first.
+conversion-again = The copy on { $node } is in sync, but still has the older layout. To convert it, run again: sfha service rebuild { $name } { $node }
+plan-conversion = The copy on { $node } has the older layout, so it starts again in a new image, even if it is in sync. { $node } cannot take over until that copy is complete.
+    You can then no longer restore its earlier snapshots. They stay in /var/lib/sfha-volumes/{ $name }.img.sfha-old-DATE.
+done-conversion = The copy on { $node } now has the new layout. When you no longer need its earlier snapshots, delete /var/lib/sfha-volumes/{ $name }.img.sfha-old-* on that node.
 plan-volume-time = At { $rate }, that takes about { $copy }. The application then restarts, with a pause of about { $stop }; large files that keep changing make it longer.
 transfer = { $bytes } of { $total }, { $rate }, about { $time } left.
 volume-run-stale = { $node } has no copy of { $name } that is known to be up to date, so the program was not run.

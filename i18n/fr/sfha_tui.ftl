@@ -3763,7 +3763,7 @@ plan-last-holder = { $name } tournait en dernier sur { $node }, dont les donnée
 plan-check-passes = Le contrôle de santé réussit sur { $node }.
 plan-check-fails = Le contrôle de santé échoue sur { $node } : { $why }. Si cela persiste, le cluster le traitera comme une panne.
 ask-database = Répliquer cette base ?
-ask-rebuild = Remplacer les données de { $name } sur { $node } par une copie du primaire ? Elles seront mises de côté, sans être supprimées. Un volume à jour est d’abord comparé, et reste en place s’il est identique.
+ask-rebuild = Remplacer les données de { $name } sur { $node } par une copie du primaire ? Elles seront mises de côté, sans être supprimées. Un volume à jour qui n’est pas à convertir est seulement comparé, et reste en place s’il est identique.
 loss-of-folder = { $node } n’a pas reçu { $path }. Son propre dossier de ce nom le remplacera, et doit exister.
 ask-accept-loss = { $since ->
         [async] La copie asynchrone de { $node } devient le primaire de { $name }. Les écritures qu’elle n’a pas reçues seront perdues.
@@ -3802,10 +3802,17 @@ volume-wear = Chaque nœud écrit jusqu’à { $bytes } par jour sur son disque.
         [no-value] {""}
        *[other] {" "}Pour ménager un SSD, réglez replicas.interval sur { $interval } dans config.yml ; une panne fera perdre autant.
     }
-volume-outdated-layout = Sur { $nodes }, le volume a une ancienne disposition, qui écrit davantage et ralentit les bases de données. Une copie convertie repart sans ses anciens instantanés, et celle qui a des instantanés conservés n’est pas convertie. { $role ->
+volume-outdated-layout = Sur { $nodes }, le volume a une ancienne disposition, qui écrit davantage et ralentit les bases de données.
+conversion-next = { $role ->
         [primary] Pour le convertir, basculez d’abord le service, puis lancez :
        *[replica] Pour convertir une copie :
     } sfha service rebuild { $name } { $node }
+conversion-has-kept = Une reconstruction ne convertit pas la copie de { $node } tant qu’elle a des instantanés conservés. Récupérez-y ce qu’il vous faut, puis lancez : sfha volume forget { $name } INSTANTANÉ
+conversion-lacks-room = Une reconstruction ne convertit pas la copie de { $node }, faute de place pour une seconde image. Libérez d’abord { $size } dans /var/lib/sfha-volumes sur ce nœud.
+conversion-again = La copie de { $node } est à jour, mais garde l’ancienne disposition. Pour la convertir, relancez : sfha service rebuild { $name } { $node }
+plan-conversion = La copie de { $node } a l’ancienne disposition : elle repart dans une nouvelle image, même si elle est à jour. { $node } ne pourra pas prendre le relais avant la fin de cette copie.
+    Vous ne pourrez plus restaurer ses anciens instantanés. Ils restent dans /var/lib/sfha-volumes/{ $name }.img.sfha-old-DATE.
+done-conversion = La copie de { $node } a maintenant la nouvelle disposition. Quand ses anciens instantanés ne serviront plus, supprimez /var/lib/sfha-volumes/{ $name }.img.sfha-old-* sur ce nœud.
 plan-volume-time = À { $rate }, comptez environ { $copy }. L’application redémarre ensuite, après une pause d’environ { $stop } ; de gros fichiers modifiés sans cesse l’allongent.
 transfer = { $bytes } sur { $total }, { $rate }, encore { $time } environ.
 volume-run-stale = { $node } n’a pas de copie de { $name } reconnue à jour : le programme n’a pas été lancé.

@@ -34,6 +34,9 @@ pub struct VolumeStatus {
     /// This copy writes more than a new one would, and syncs more slowly. `service rebuild` converts it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub outdated_layout: bool,
+    /// The host's disk lacks this much room for that conversion, rounded up to whole gigabytes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub conversion_lacks_bytes: Option<u64>,
     /// This primary is copying a new folder into the volume.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub precopy: Option<Transfer>,

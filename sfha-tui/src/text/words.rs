@@ -16,6 +16,7 @@ use crate::text::{format, t};
 
 pub mod carrier;
 pub mod changes;
+pub mod conversion;
 pub mod copies;
 pub mod latency;
 pub mod operations;

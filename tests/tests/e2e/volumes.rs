@@ -298,6 +298,40 @@ fn a_full_volume_is_announced_still_moves_and_grows() {
 }
 
 #[test]
+fn a_rebuild_converts_the_older_layout_or_says_what_prevents_it() {
+    let cluster = replicated("volume-layout");
+    let [first, second] = [0, 1].map(|node| cluster.node(node));
+    let rebuild = |node: &str| {
+        wait_in_sync(&cluster, ALL).unwrap();
+        first.sh(&format!("sfha --lang en service rebuild app {node} --yes 2>&1")).unwrap()
+    };
+    let wait_volume = |what: &str, is_so: fn(&VolumeStatus) -> bool| {
+        wait_copy(&cluster, 1, what, |it| it.volume.as_ref().is_some_and(is_so));
+    };
+    first.sh("sfha volume grow app 1G").unwrap();
+    second.sh("fallocate -l $(($(df -m --output=avail / | tail -1) - 1000))M /ballast").unwrap();
+    wait_volume("the lack of room", |it| it.conversion_lacks_bytes.is_some());
+    let said = rebuild("node2");
+    assert!(said.contains("Free 1G in"), "{said}");
+
+    second.sh("rm /ballast; sync -f /").unwrap();
+    wait_volume("room", |it| it.outdated_layout && it.conversion_lacks_bytes.is_none());
+    let said = rebuild("node2");
+    assert!(said.contains("now has the new layout"), "{said}");
+    second.sh("ls /var/lib/sfha-volumes/app.img.sfha-old-*").unwrap();
+
+    in_folder(first, "btrfs subvolume create nested");
+    first.sh("sfha failover app --to node2").unwrap();
+    wait_copy(&cluster, 0, "a kept snapshot", |it| it.kept.iter().flatten().count() == 1);
+    let said = rebuild("node1");
+    assert!(said.contains("volume forget app"), "{said}");
+    first.sh("sfha volume forget app $(ls /var/lib/sfha-volumes/app/kept) --yes").unwrap();
+    let said = rebuild("node1");
+    assert!(said.contains("now has the new layout"), "{said}");
+    move_to(&cluster, 0);
+}
+
+#[test]
 fn a_copy_that_differs_or_cannot_be_mounted_is_replaced() {
     let cluster = replicated("volume-differs");
     let [first, second, third] = [0, 1, 2].map(|node| cluster.node(node));

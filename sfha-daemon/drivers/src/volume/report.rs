@@ -9,9 +9,9 @@ use sfha_core::driver::{MAX_KEPT, Position};
 use sfha_proto::replication::{CopyWarning, CopyWarningCode as Code, DriverProblem};
 use sfha_proto::volume::VolumeStatus;
 
-use super::layout;
 use super::reserve::{Space, is_full};
 use super::store::Store;
+use super::{image, layout};
 use crate::btrfs;
 use crate::plan::volume::activity::advised_interval_ms;
 use crate::plan::volume::memory::Chore;
@@ -48,6 +48,8 @@ pub fn position(store: &Store, is_restarting: bool) -> Result<Position> {
     let (newest, space) = (state.newest().context(DriverProblem::Incomplete)?, Space::of(store.top())?);
     primary::check_promotable(&state, is_restarting, &store.lacking_folders())?;
     let wear = store.memory().activity.wear();
+    let outdated_layout = layout::is_outdated(store.top(), space.size)?;
+    let lacking = outdated_layout.then(|| image::lacking(&store.image.file, image::length_for(space.size)));
     let volume = VolumeStatus {
         size_bytes: space.size,
         free_bytes: space.free,
@@ -58,7 +60,8 @@ pub fn position(store: &Store, is_restarting: bool) -> Result<Position> {
         before_crashes: state.before_crashes().map(Snapshot::label).collect(),
         written_bytes_per_day: wear,
         advised_interval_ms: wear.and_then(|it| advised_interval_ms(it, store.settings().volume.interval_ms)),
-        outdated_layout: layout::is_outdated(store.top(), space.size)?,
+        outdated_layout,
+        conversion_lacks_bytes: lacking.filter(|it| *it > 0).map(|it| it.next_multiple_of(1 << 30)),
         precopy: store.precopy.of_added_folders(),
         editable: state.live == Live::Editable,
         snapshots: state.history().iter().map(Snapshot::label).collect(),

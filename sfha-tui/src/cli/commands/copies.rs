@@ -6,16 +6,27 @@ use sfha_proto::message::{FailoverDone, FailoverParams, Moved, method};
 use sfha_proto::replication::CopyParams;
 use tokio::time::Instant;
 
-use super::{ask, moves, session, show, show_done};
+use super::{ask, moves, note, session, show, show_done};
 use crate::cli::Global;
 use crate::jobs::copies::{carry_out, find, loss, wait};
 use crate::text::problem::Problem;
 use crate::text::t;
+use crate::text::words::{Tone, conversion};
 
 pub async fn rebuild(global: &Global, params: CopyParams) -> Result<(), Problem> {
     let (name, node) = (params.name.as_str(), params.node.as_str());
-    ask::destructive(global, &t!("ask-rebuild", name = name, node = node))?;
-    let lines = carry_out(&session(global), method::SERVICE_REBUILD, &params).await?;
+    let session = session(global);
+    // The daemon refuses an unknown service in its own words.
+    let plan = find(&session, name).await.ok().and_then(|it| conversion::plan(&it, node));
+    let question = plan.iter().cloned().chain([t!("ask-rebuild", name = name, node = node)]);
+    ask::destructive(global, &Vec::from_iter(question).join("\n"))?;
+    let mut lines = carry_out(&session, method::SERVICE_REBUILD, &params).await?;
+    if plan.is_some() {
+        match conversion::outcome(&find(&session, name).await?, node) {
+            done @ (Tone::Good, _) => lines.push(done),
+            warning => note(warning),
+        }
+    }
     show_done(global, &lines)
 }
 

@@ -137,7 +137,7 @@ fn describe(service: &ServiceStatus, paint: Paint, now: Timestamp) -> String {
     let indented =
         |lines: &[String]| lines.iter().map(|it| format!("  {}\n", visible(it))).collect::<String>();
     let mut text = format!("{}\n{}{}", service.name, indented(&service.folders), table.render(paint));
-    let wear = [words::copies::wear(service), words::copies::outdated_layout(service)];
+    let wear = [words::copies::wear(service), words::conversion::advice(service)];
     text.extend(wear.into_iter().flatten().map(|line| line + "\n"));
     let has_primary = service.copies.iter().any(|it| it.state == CopyState::Primary);
     for copy in service.copies.iter().filter(|it| !has_primary || it.state == CopyState::Primary) {

@@ -118,20 +118,6 @@ pub fn wear(service: &ServiceStatus) -> Option<String> {
     Some(t!("volume-wear", bytes = format::bytes(most.written_bytes_per_day?), interval = interval))
 }
 
-/// The copies that a rebuild would make faster. It advises a replica first, because a primary cannot be rebuilt.
-pub fn outdated_layout(service: &ServiceStatus) -> Option<String> {
-    let is_outdated = |copy: &&CopyStatus| copy.volume.as_ref().is_some_and(|it| it.outdated_layout);
-    let outdated = Vec::from_iter(service.copies.iter().filter(is_outdated));
-    let next = outdated.iter().min_by_key(|it| it.state == CopyState::Primary)?;
-    Some(t!(
-        "volume-outdated-layout",
-        name = service.name.as_str(),
-        nodes = Vec::from_iter(outdated.iter().map(|it| it.node.as_str())).join(", "),
-        node = next.node.as_str(),
-        role = if next.state == CopyState::Primary { "primary" } else { "replica" }
-    ))
-}
-
 /// Where to repair the files of a service that runs nowhere.
 pub fn editable(service: &ServiceStatus) -> Option<String> {
     let copy = service.copies.iter().find(|copy| copy.volume.as_ref().is_some_and(|it| it.editable))?;
@@ -263,8 +249,6 @@ pub fn troubles(service: &ServiceStatus, now: Timestamp) -> Vec<(Tone, String)> 
 
 #[cfg(test)]
 mod tests {
-    use sfha_proto::volume::VolumeStatus;
-
     use super::*;
 
     #[test]
@@ -279,27 +263,6 @@ mod tests {
         .unwrap();
         let has_failed = |copy| state(&service, copy, Timestamp::UNIX_EPOCH).1.contains("échec");
         assert_eq!(Vec::from_iter(service.copies.iter().map(has_failed)), [false, true]);
-    }
-
-    #[test]
-    fn a_replica_is_converted_before_its_primary() {
-        let advice = |outdated: [bool; 2]| {
-            let [first, second] =
-                outdated.map(|it| VolumeStatus { outdated_layout: it, ..Default::default() });
-            let service = serde_json::json!({
-                "name": "app", "unit": "app.service", "state": "active", "failures": 0,
-                "copies": [
-                    {"node": "a", "state": CopyState::Primary, "volume": first},
-                    {"node": "b", "state": CopyState::Following, "volume": second},
-                ],
-            });
-            let text = outdated_layout(&serde_json::from_value(service).unwrap())?;
-            Some((text.contains("basculez"), text.chars().last()?))
-        };
-        assert_eq!(
-            [[true, true], [true, false], [false, false]].map(advice),
-            [Some((false, 'b')), Some((true, 'a')), None]
-        );
     }
 
     #[test]

@@ -35,7 +35,7 @@ pub fn pairs(app: &App, service: &ServiceStatus) -> Vec<Pair> {
         let (free, size) = (format::size(volume.free_bytes), format::size(volume.size_bytes));
         pairs.push((t!("pair-volume"), t!("screen-volume", free = free, size = size), Tone::Plain));
     }
-    let wear = [words::copies::wear(service), words::copies::outdated_layout(service)];
+    let wear = [words::copies::wear(service), words::conversion::advice(service)];
     pairs.extend(wear.into_iter().flatten().map(|text| (t!("pair-wear"), text, Tone::Plain)));
     if !service.folders.is_empty() {
         pairs.push((t!("pair-folders"), visible(&service.folders.join(", ")), Tone::Plain));

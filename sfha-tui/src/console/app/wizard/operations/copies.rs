@@ -26,11 +26,12 @@ pub static REBUILD: Operation = Operation {
     target: |app, selected| Ok(selected_service(app, selected, has_replica)),
     fields: |app, target| fields(app, target, has_replica, is_replica),
     edited: App::ask_again,
-    plan: |_, wizard| {
-        vec![(
-            Tone::Warn,
-            t!("ask-rebuild", name = wizard.text(Name::Target), node = wizard.text(Name::Node)),
-        )]
+    plan: |app, wizard| {
+        let CopyParams { name, node } = params(wizard);
+        let conversion =
+            service(app, Some(&name), |_| true).and_then(|it| words::conversion::plan(it, &node));
+        let lines = conversion.into_iter().chain([t!("ask-rebuild", name = name, node = node)]);
+        lines.map(|it| (Tone::Warn, it)).collect()
     },
     request: |_, wizard| call(method::SERVICE_REBUILD, params(wizard)),
     outcome: |_, _| vec![t!("done-requested")],

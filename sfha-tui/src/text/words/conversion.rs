@@ -1,0 +1,121 @@
+//! How `service rebuild` converts a copy of a volume that has the older layout.
+
+use sfha_proto::replication::{CopyState, CopyStatus};
+use sfha_proto::status::ServiceStatus;
+
+use super::{Sentence, Tone};
+use crate::text::{format, t};
+
+fn is_outdated(copy: &CopyStatus) -> bool {
+    copy.volume.as_ref().is_some_and(|it| it.outdated_layout)
+}
+
+fn outdated_copy<'a>(service: &'a ServiceStatus, node: &str) -> Option<&'a CopyStatus> {
+    service.copies.iter().find(|it| it.node == node && is_outdated(it))
+}
+
+/// Why a rebuild would not convert this copy, and the remedy.
+fn obstacle(service: &ServiceStatus, copy: &CopyStatus) -> Option<String> {
+    let (name, node) = (service.name.as_str(), copy.node.as_str());
+    if copy.kept.as_ref().is_some_and(|it| !it.is_empty()) {
+        return Some(t!("conversion-has-kept", name = name, node = node));
+    }
+    let bytes = copy.volume.as_ref()?.conversion_lacks_bytes?;
+    Some(t!("conversion-lacks-room", node = node, size = format::size(bytes)))
+}
+
+/// Names the copies to convert, and the next step. A replica comes first, because a primary cannot be rebuilt.
+pub fn advice(service: &ServiceStatus) -> Option<String> {
+    let outdated = Vec::from_iter(service.copies.iter().filter(|it| is_outdated(it)));
+    let next = outdated.iter().min_by_key(|it| (it.state == CopyState::Primary, obstacle(service, it)))?;
+    let step = obstacle(service, next).unwrap_or_else(|| {
+        let role = if next.state == CopyState::Primary { "primary" } else { "replica" };
+        t!("conversion-next", name = service.name.as_str(), node = next.node.as_str(), role = role)
+    });
+    let nodes = Vec::from_iter(outdated.iter().map(|it| it.node.as_str())).join(", ");
+    Some(format!("{} {step}", t!("volume-outdated-layout", nodes = nodes)))
+}
+
+/// What a rebuild will do about the layout of that node's copy.
+pub fn plan(service: &ServiceStatus, node: &str) -> Option<String> {
+    let copy = outdated_copy(service, node)?;
+    obstacle(service, copy).or_else(|| Some(t!("plan-conversion", name = service.name.as_str(), node = node)))
+}
+
+/// What has become of a copy that had the older layout before its rebuild.
+pub fn outcome(service: &ServiceStatus, node: &str) -> Sentence {
+    let name = service.name.as_str();
+    let Some(copy) = outdated_copy(service, node) else {
+        return (Tone::Good, t!("done-conversion", name = name, node = node));
+    };
+    let why = obstacle(service, copy).unwrap_or_else(|| t!("conversion-again", name = name, node = node));
+    (Tone::Warn, why)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+    use sfha_proto::volume::VolumeStatus;
+
+    use super::*;
+
+    #[derive(Clone, Copy, PartialEq)]
+    enum Layout {
+        New,
+        Old,
+        OldWithKept,
+        OldWithoutRoom,
+    }
+    use Layout::{New, Old, OldWithKept, OldWithoutRoom};
+
+    /// The primary is `a`.
+    fn service(layouts: [Layout; 3]) -> ServiceStatus {
+        let copy = |(node, layout): (&str, Layout)| {
+            let volume = VolumeStatus {
+                outdated_layout: layout != New,
+                conversion_lacks_bytes: (layout == OldWithoutRoom).then_some(3 << 30),
+                ..VolumeStatus::default()
+            };
+            let state = if node == "a" { CopyState::Primary } else { CopyState::Following };
+            let kept = Vec::from_iter((layout == OldWithKept).then_some("kept-1"));
+            json!({"node": node, "state": state, "volume": volume, "kept": kept})
+        };
+        let copies = Vec::from_iter(["a", "b", "c"].into_iter().zip(layouts).map(copy));
+        let service =
+            json!({"name": "app", "unit": "app.service", "state": "active", "failures": 0, "copies": copies});
+        serde_json::from_value(service).unwrap()
+    }
+
+    #[test]
+    fn the_advice_is_a_step_that_can_succeed() {
+        for (layouts, step) in [
+            ([Old, Old, New], "rebuild app b"),
+            ([Old, OldWithKept, Old], "rebuild app c"),
+            ([Old, OldWithKept, New], "volume forget app"),
+            ([Old, OldWithoutRoom, New], "3G"),
+            ([Old, New, New], "basculez"),
+        ] {
+            let text = advice(&service(layouts)).unwrap();
+            assert!(text.contains(step), "{step}: {text}");
+        }
+        assert_eq!(advice(&service([New; 3])), None);
+    }
+
+    #[test]
+    fn a_rebuild_tells_before_and_after_whether_it_converts_the_copy() {
+        for (layout, before, tone, after) in [
+            (Old, "app.img.sfha-old-", Tone::Warn, "rebuild app b"),
+            (OldWithKept, "volume forget app", Tone::Warn, "volume forget app"),
+            (OldWithoutRoom, "3G", Tone::Warn, "3G"),
+            (New, "", Tone::Good, "app.img.sfha-old-"),
+        ] {
+            let service = service([Old, layout, Old]);
+            let (plan, outcome) = (plan(&service, "b"), outcome(&service, "b"));
+            assert!(
+                plan.as_ref().map_or(layout == New, |it| layout != New && it.contains(before)),
+                "{plan:?}"
+            );
+            assert!(outcome.0 == tone && outcome.1.contains(after), "{outcome:?}");
+        }
+    }
+}
