@@ -269,7 +269,7 @@ impl Server {
         }
         match order {
             _ if image.is_mounted() || image.file.try_exists()? => {}
-            Order::Rebuild { replace: true, .. } => image.create(settings.volume.size.0)?,
+            // Even an operator's rebuild may be older than the boot that has left the disk out.
             Order::Start { .. } | Order::StartChosen | Order::Rebuild { .. } => {
                 inventory::check(&self.name).and_then(|()| inventory::check_all())?;
                 image.create(settings.volume.size.0)?;
@@ -369,7 +369,10 @@ impl Server {
                 let source = Source { me, primary, generation };
                 if let Rebuilt::NeedsImage(size) = follower::rebuild(&store, source, replace, &progress)? {
                     let _turns = store.put_away()?;
-                    store.image.create(size).unwrap_or_else(|error| log(&error));
+                    match store.image.create(size) {
+                        Ok(()) => inventory::note(&self.name, &store.settings()),
+                        Err(error) => log(&error),
+                    }
                     // The core orders the rebuild again.
                     self.end(link, &Answer::Failed(Incomplete));
                 }

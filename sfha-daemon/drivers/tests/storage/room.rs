@@ -1,7 +1,7 @@
 //! Volumes that run out of room.
 
 use sfha_core::driver::Answer::{Done, Failed};
-use sfha_proto::replication::DriverProblem::Incomplete;
+use sfha_proto::replication::DriverProblem::{Incomplete, NoImage};
 
 use crate::host::wait_for;
 use crate::unit::{TOP, Unit};
@@ -99,6 +99,9 @@ fn a_rebuild_on_request_gives_a_grown_copy_the_large_layout() {
     wait_for(true, is_outdated);
     assert_eq!([second.rebuild(false), second.rebuild(true)], [Done, Failed(Incomplete)]);
     second.restart();
+    second.host.sh(&format!("mv {TOP}.img {TOP}.away"));
+    assert_eq!(second.rebuild(true), Failed(NoImage.about("app")));
+    second.host.sh(&format!("mv {TOP}.away {TOP}.img"));
     assert_eq!([second.rebuild(true), second.rebuild(true)], [Done, Done]);
     second.take_over_from(&first);
     assert!(!is_outdated());

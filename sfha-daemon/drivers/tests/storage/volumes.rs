@@ -162,7 +162,9 @@ fn a_missing_image_is_not_replaced_by_an_empty_one() {
     let [_first, second] = copied("echo old >file");
     second.restart();
     second.host.sh(&format!("umount -l {TOP}; mv {TOP}.img /run"));
-    assert_eq!(second.rebuild(false), Failed(NoImage.about("app")));
+    for replace in [false, true] {
+        assert_eq!(second.rebuild(replace), Failed(NoImage.about("app")));
+    }
 }
 
 /// Its file was `imported`, then `undone` by a restore, `snapshotted`, and `last` after the last snapshot.
