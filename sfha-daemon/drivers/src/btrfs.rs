@@ -4,18 +4,20 @@ use std::fs::File;
 use std::io::{self, PipeWriter};
 use std::os::fd::AsRawFd as _;
 use std::os::unix::ffi::OsStrExt as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use linux_raw_sys::btrfs::{
-    BTRFS_BLOCK_GROUP_DATA, BTRFS_BLOCK_GROUP_METADATA, BTRFS_SEND_FLAG_NO_FILE_DATA,
-    BTRFS_SPACE_INFO_GLOBAL_RSV, BTRFS_SUBVOL_RDONLY, btrfs_ioctl_get_subvol_info_args,
-    btrfs_ioctl_get_subvol_rootref_args, btrfs_ioctl_send_args, btrfs_ioctl_space_info, btrfs_ioctl_vol_args,
-    btrfs_ioctl_vol_args_v2,
+    BTRFS_BLOCK_GROUP_DATA, BTRFS_BLOCK_GROUP_METADATA, BTRFS_FIRST_FREE_OBJECTID,
+    BTRFS_SEND_FLAG_NO_FILE_DATA, BTRFS_SPACE_INFO_GLOBAL_RSV, BTRFS_SUBVOL_RDONLY,
+    btrfs_ioctl_get_subvol_info_args, btrfs_ioctl_get_subvol_rootref_args, btrfs_ioctl_send_args,
+    btrfs_ioctl_space_info, btrfs_ioctl_vol_args, btrfs_ioctl_vol_args_v2,
 };
 use linux_raw_sys::ioctl::{
     BTRFS_IOC_GET_SUBVOL_INFO, BTRFS_IOC_GET_SUBVOL_ROOTREF, BTRFS_IOC_SEND, BTRFS_IOC_SNAP_CREATE_V2,
     BTRFS_IOC_SNAP_DESTROY, BTRFS_IOC_SPACE_INFO, BTRFS_IOC_SUBVOL_SETFLAGS, BTRFS_IOC_SYNC,
 };
+use rustix::fs::{AtFlags, CWD, StatxAttributes, StatxFlags, statx};
+use walkdir::WalkDir;
 
 use crate::plan::volume::layout::Chunks;
 
@@ -85,6 +87,23 @@ pub fn has_subvolumes(subvolume: &Path) -> bool {
         Ok(found) => found.num_items > 0,
         Err(error) => error.raw_os_error() == Some(libc::EOVERFLOW),
     }
+}
+
+/// The subvolumes that this one contains, without theirs, and without anything that is mounted in it.
+pub fn subvolumes_in(subvolume: &Path) -> io::Result<Vec<PathBuf>> {
+    let (mut found, mut entries) = (Vec::new(), WalkDir::new(subvolume).min_depth(1).into_iter());
+    while let Some(entry) = entries.next().transpose()? {
+        if entry.file_type().is_dir() {
+            let folder = statx(CWD, entry.path(), AtFlags::SYMLINK_NOFOLLOW, StatxFlags::INO)?;
+            if folder.stx_attributes.contains(StatxAttributes::MOUNT_ROOT) {
+                entries.skip_current_dir();
+            } else if folder.stx_ino == u64::from(BTRFS_FIRST_FREE_OBJECTID) {
+                entries.skip_current_dir();
+                found.push(entry.into_path());
+            }
+        }
+    }
+    Ok(found)
 }
 
 /// The chunks for data and for metadata; `None` if they are mixed.

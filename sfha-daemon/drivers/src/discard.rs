@@ -8,8 +8,9 @@ use std::path::Path;
 
 use anyhow::{Context as _, Result};
 
+use crate::btrfs::{self, Access};
 use crate::plan::Reason;
-use crate::{btrfs, system};
+use crate::system;
 
 /// Deletes a file, or a folder with all that is in it. It need not exist.
 pub fn files(path: &Path, reason: Reason) -> Result<()> {
@@ -19,7 +20,12 @@ pub fn files(path: &Path, reason: Reason) -> Result<()> {
     report(path, reason, fs::remove_dir_all(path))
 }
 
+/// Only an operator's order also deletes the subvolumes inside it, because no snapshot has their files.
 pub fn subvolume(path: &Path, reason: Reason) -> Result<()> {
+    if reason == Reason::Forgotten && btrfs::has_subvolumes(path) {
+        btrfs::set_access(path, Access::Writable)?;
+        btrfs::subvolumes_in(path)?.iter().try_for_each(|inner| subvolume(inner, reason))?;
+    }
     report(path, reason, btrfs::delete(path))
 }
 

@@ -187,12 +187,21 @@ fn a_volume_of_the_last_release_opens_whole() {
 
 #[test]
 #[ignore = "needs root"]
-fn a_nested_subvolume_is_kept_after_a_move() {
+fn a_nested_subvolume_is_kept_after_a_move_until_an_operator_forgets_it() {
     let [first, second] = copied("true");
     first.in_folder("btrfs subvolume create nested; echo inner >nested/file");
     second.take_over_from(&first);
     first.take_over_from(&second);
     assert_eq!(kept(&first, "nested/file"), "inner");
+
+    let snapshot = first.host.sh(&format!("ls {TOP}/kept"));
+    let nested = format!("{TOP}/kept/{snapshot}/srv/app/nested");
+    first.host.sh(&format!(
+        "cd {TOP}; btrfs subvolume create other; btrfs subvolume create other/inner
+         cd {nested}; btrfs subvolume create deep; mount --bind --mkdir {TOP}/other mounted"
+    ));
+    assert_eq!(first.ask(&Request::Forget { snapshot: snapshot.clone() }), Done);
+    first.host.sh(&format!("test -d {TOP}/other/inner; test ! -e {TOP}/kept/{snapshot}"));
 }
 
 #[test]
