@@ -376,6 +376,7 @@ start-remedy-service = { $problem ->
     }, then: sfha service cleanup { $name }
 moving = Moving: once the new node is ready, the services stop, then start there…
 moved-from-failed-disk = { $name } has left { $node } as after a failure, so it may lack its last writes. Once that disk works again, { $node } keeps those that reached it: sfha volume list
+failover-offline = { $node } is offline. Try again when it is back.
 failover-node = { $node } is a node, not a VIP or a service.
 failover-node-next = To move to it: sfha failover --to { $node }. To empty it: sfha failover --from { $node }
 service-at-boot = systemd no longer starts { $unit } at boot: sfha does, on one node.
@@ -630,7 +631,7 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [volume-in-use] stop the service first.
         [no-volume] no service of this name has a volume. To list them: sfha volume list
         [no-snapshot] no node has this snapshot. To list them: sfha volume list
-        [snapshot-elsewhere] the last primary does not have it. First move the service to the node that does: sfha failover SERVICE --to NODE
+        [snapshot-elsewhere] the node that runs the service, or ran it last, does not have it. First move the service to the node that does: sfha failover SERVICE --to NODE
         [not-kept] name a snapshot that begins with kept-; the others expire by themselves. To list them: sfha volume list
         [source] “replicas.source” must name the node that has the data, and “only” must include it.
         [source-is-old] { $name } last ran on { $node }, whose data may be newer. Name that node. To start from other data, use “sfha service add” where it is.
@@ -3748,7 +3749,7 @@ plan-last-holder = { $name } last ran on { $node }, whose data may be newer. To 
 plan-check-passes = The health check passes on { $node }.
 plan-check-fails = The health check fails on { $node } now: { $why }. If it keeps failing, the cluster treats that as an outage.
 ask-database = Replicate this database?
-ask-rebuild = Replace the data of { $name } on { $node } by a copy of the primary's? It will be moved aside, not deleted. A volume in sync that needs no conversion is only compared, and stays if it is equal.
+ask-rebuild = Replace the data of { $name } on { $node } by a copy of the primary's? It will be moved aside, not deleted. A volume in sync is compared first, and stays if it is equal.
 loss-of-folder = { $node } has not received { $path }. Its own folder of that name will take its place, and must exist.
 ask-accept-loss = { $since ->
         [async] The asynchronous copy of { $node } becomes the primary of { $name }. Writes that it has not received are lost.
@@ -3793,10 +3794,12 @@ conversion-next = { $role ->
        *[replica] To convert a copy:
     } sfha service rebuild { $name } { $node }
 conversion-has-kept = A rebuild does not convert the copy on { $node } while it has kept snapshots. Save what you need from them, then run: sfha volume forget { $name } SNAPSHOT
-conversion-lacks-room = A rebuild does not convert the copy on { $node }, because a second image does not fit. Free { $size } in /var/lib/sfha-volumes on that node first.
+conversion-lacks-room = A rebuild does not convert the copy on { $node }, because a second image does not fit. First free up to { $size } more in /var/lib/sfha-volumes on that node.
 conversion-again = The copy on { $node } is in sync, but still has the older layout. To convert it, run again: sfha service rebuild { $name } { $node }
-plan-conversion = The copy on { $node } has the older layout, so it starts again in a new image, even if it is in sync. { $node } cannot take over until that copy is complete.
+ask-conversion = The copy on { $node } has the older layout, so it starts again in a new image, even if it is in sync. { $node } cannot take over until that copy is complete.
     You can then no longer restore its earlier snapshots. They stay in /var/lib/sfha-volumes/{ $name }.img.sfha-old-DATE.
+    Convert this copy?
+ask-verification = Without a conversion, the rebuild only compares this copy with the primary's, and replaces it if it differs. Go on?
 done-conversion = The copy on { $node } now has the new layout. When you no longer need its earlier snapshots, delete /var/lib/sfha-volumes/{ $name }.img.sfha-old-* on that node.
 plan-volume-time = At { $rate }, that takes about { $copy }. The application then restarts, with a pause of about { $stop }; large files that keep changing make it longer.
 transfer = { $bytes } of { $total }, { $rate }, about { $time } left.

@@ -392,6 +392,7 @@ start-remedy-service = { $problem ->
     }, puis : sfha service cleanup { $name }
 moving = Bascule en cours : dès que le nouveau nœud est prêt, les services s’arrêtent, puis y redémarrent…
 moved-from-failed-disk = { $name } a quitté { $node } comme après une panne : ses dernières écritures peuvent manquer. Au retour de ce disque, { $node } conserve celles qui y sont arrivées : sfha volume list
+failover-offline = { $node } est hors ligne. Réessayez à son retour.
 failover-node = { $node } est un nœud, pas une VIP ni un service.
 failover-node-next = Vers ce nœud : sfha failover --to { $node }. Pour le vider : sfha failover --from { $node }
 service-at-boot = systemd ne lance plus { $unit } au démarrage : sfha s’en charge, sur un seul nœud.
@@ -646,7 +647,7 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [volume-in-use] arrêtez d’abord le service.
         [no-volume] aucun service de ce nom n’a de volume. Pour les lister : sfha volume list
         [no-snapshot] aucun nœud n’a cet instantané. Pour les lister : sfha volume list
-        [snapshot-elsewhere] le dernier primaire ne l’a pas. Déplacez d’abord le service vers le nœud qui l’a : sfha failover SERVICE --to NŒUD
+        [snapshot-elsewhere] le nœud qui exécute le service, ou l’a exécuté en dernier, ne l’a pas. Déplacez d’abord le service vers le nœud qui l’a : sfha failover SERVICE --to NŒUD
         [not-kept] indiquez un instantané qui commence par kept- ; les autres expirent d’eux-mêmes. Pour les lister : sfha volume list
         [source] « replicas.source » doit désigner le nœud qui détient les données, et « only » doit l’inclure.
         [source-is-old] { $name } tournait en dernier sur { $node }, dont les données sont peut-être plus récentes. Indiquez ce nœud. Pour partir d’autres données, lancez « sfha service add » là où elles sont.
@@ -3763,7 +3764,7 @@ plan-last-holder = { $name } tournait en dernier sur { $node }, dont les donnée
 plan-check-passes = Le contrôle de santé réussit sur { $node }.
 plan-check-fails = Le contrôle de santé échoue sur { $node } : { $why }. Si cela persiste, le cluster le traitera comme une panne.
 ask-database = Répliquer cette base ?
-ask-rebuild = Remplacer les données de { $name } sur { $node } par une copie du primaire ? Elles seront mises de côté, sans être supprimées. Un volume à jour qui n’est pas à convertir est seulement comparé, et reste en place s’il est identique.
+ask-rebuild = Remplacer les données de { $name } sur { $node } par une copie du primaire ? Elles seront mises de côté, sans être supprimées. Un volume à jour est d’abord comparé, et reste en place s’il est identique.
 loss-of-folder = { $node } n’a pas reçu { $path }. Son propre dossier de ce nom le remplacera, et doit exister.
 ask-accept-loss = { $since ->
         [async] La copie asynchrone de { $node } devient le primaire de { $name }. Les écritures qu’elle n’a pas reçues seront perdues.
@@ -3808,10 +3809,12 @@ conversion-next = { $role ->
        *[replica] Pour convertir une copie :
     } sfha service rebuild { $name } { $node }
 conversion-has-kept = Une reconstruction ne convertit pas la copie de { $node } tant qu’elle a des instantanés conservés. Récupérez-y ce qu’il vous faut, puis lancez : sfha volume forget { $name } INSTANTANÉ
-conversion-lacks-room = Une reconstruction ne convertit pas la copie de { $node }, faute de place pour une seconde image. Libérez d’abord { $size } dans /var/lib/sfha-volumes sur ce nœud.
+conversion-lacks-room = Une reconstruction ne convertit pas la copie de { $node }, faute de place pour une seconde image. Libérez d’abord jusqu’à { $size } de plus dans /var/lib/sfha-volumes sur ce nœud.
 conversion-again = La copie de { $node } est à jour, mais garde l’ancienne disposition. Pour la convertir, relancez : sfha service rebuild { $name } { $node }
-plan-conversion = La copie de { $node } a l’ancienne disposition : elle repart dans une nouvelle image, même si elle est à jour. { $node } ne pourra pas prendre le relais avant la fin de cette copie.
+ask-conversion = La copie de { $node } a l’ancienne disposition : elle repart dans une nouvelle image, même si elle est à jour. { $node } ne pourra pas prendre le relais avant la fin de cette copie.
     Vous ne pourrez plus restaurer ses anciens instantanés. Ils restent dans /var/lib/sfha-volumes/{ $name }.img.sfha-old-DATE.
+    Convertir cette copie ?
+ask-verification = Sans conversion, la reconstruction se borne à comparer cette copie à celle du primaire, et la remplace si elle diffère. Continuer ?
 done-conversion = La copie de { $node } a maintenant la nouvelle disposition. Quand ses anciens instantanés ne serviront plus, supprimez /var/lib/sfha-volumes/{ $name }.img.sfha-old-* sur ce nœud.
 plan-volume-time = À { $rate }, comptez environ { $copy }. L’application redémarre ensuite, après une pause d’environ { $stop } ; de gros fichiers modifiés sans cesse l’allongent.
 transfer = { $bytes } sur { $total }, { $rate }, encore { $time } environ.

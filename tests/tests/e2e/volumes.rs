@@ -312,7 +312,7 @@ fn a_rebuild_converts_the_older_layout_or_says_what_prevents_it() {
     second.sh("fallocate -l $(($(df -m --output=avail / | tail -1) - 1000))M /ballast").unwrap();
     wait_volume("the lack of room", |it| it.conversion_lacks_bytes.is_some());
     let said = rebuild("node2");
-    assert!(said.contains("Free 1G in"), "{said}");
+    assert!(said.contains("free up to 1G more"), "{said}");
 
     second.sh("rm /ballast; sync -f /").unwrap();
     wait_volume("room", |it| it.outdated_layout && it.conversion_lacks_bytes.is_none());
@@ -329,6 +329,11 @@ fn a_rebuild_converts_the_older_layout_or_says_what_prevents_it() {
     let said = rebuild("node1");
     assert!(said.contains("now has the new layout"), "{said}");
     move_to(&cluster, 0);
+
+    second.cut().unwrap();
+    cluster.wait_in_step(&[0, 2], MAX_WAIT).unwrap();
+    let said = refusal(first, "sfha failover app --to node2");
+    assert!(said.contains("node2 is offline"), "{said}");
 }
 
 #[test]

@@ -17,11 +17,11 @@ pub async fn rebuild(global: &Global, params: CopyParams) -> Result<(), Problem>
     let (name, node) = (params.name.as_str(), params.node.as_str());
     let session = session(global);
     // The daemon refuses an unknown service in its own words.
-    let plan = find(&session, name).await.ok().and_then(|it| conversion::plan(&it, node));
-    let question = plan.iter().cloned().chain([t!("ask-rebuild", name = name, node = node)]);
-    ask::destructive(global, &Vec::from_iter(question).join("\n"))?;
+    let before = find(&session, name).await.ok();
+    let question = before.as_ref().map(|it| conversion::question(it, node));
+    ask::destructive(global, &question.unwrap_or_else(|| t!("ask-rebuild", name = name, node = node)))?;
     let mut lines = carry_out(&session, method::SERVICE_REBUILD, &params).await?;
-    if plan.is_some() {
+    if before.is_some_and(|it| conversion::is_due(&it, node)) {
         match conversion::outcome(&find(&session, name).await?, node) {
             done @ (Tone::Good, _) => lines.push(done),
             warning => note(warning),

@@ -48,7 +48,8 @@ pub async fn failover(global: &Global, params: FailoverParams) -> Result<(), Pro
             return Err(with_remains(global, problem).await);
         }
         Err(problem) if problem.is(ErrorCode::NoCandidate) || problem.is(ErrorCode::TimedOut) => {
-            return Err(super::carriers::explain(global, problem, &params.names).await);
+            let problem = super::carriers::explain(global, problem, &params.names).await;
+            return Err(with_absence(global, problem, &params).await);
         }
         Err(problem) if problem.is(ErrorCode::NotInSync) => {
             return Err(with_copy_problems(global, problem, &params).await);
@@ -150,6 +151,14 @@ async fn with_remains(global: &Global, problem: Problem) -> Problem {
     let service = services.iter().find(|service| Some(service.name.as_str()) == name);
     let lines = service.map(words::remains::sentences).filter(|lines| !lines.is_empty());
     let next = lines.map(|lines| lines.join("\n  "));
+    Problem { next: next.or(problem.next), ..problem }
+}
+
+/// Says so if the node that the operator has named is offline.
+async fn with_absence(global: &Global, problem: Problem, params: &FailoverParams) -> Problem {
+    let nodes = status(global).await.map(|status| status.nodes).unwrap_or_default();
+    let absent = nodes.iter().find(|it| params.to.as_ref() == Some(&it.name) && !it.online);
+    let next = absent.map(|it| t!("failover-offline", node = it.name.as_str()));
     Problem { next: next.or(problem.next), ..problem }
 }
 

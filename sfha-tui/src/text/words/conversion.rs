@@ -36,10 +36,19 @@ pub fn advice(service: &ServiceStatus) -> Option<String> {
     Some(format!("{} {step}", t!("volume-outdated-layout", nodes = nodes)))
 }
 
-/// What a rebuild will do about the layout of that node's copy.
-pub fn plan(service: &ServiceStatus, node: &str) -> Option<String> {
-    let copy = outdated_copy(service, node)?;
-    obstacle(service, copy).or_else(|| Some(t!("plan-conversion", name = service.name.as_str(), node = node)))
+/// Whether a rebuild is meant to convert that node's copy. The daemon refuses to rebuild a primary.
+pub fn is_due(service: &ServiceStatus, node: &str) -> bool {
+    outdated_copy(service, node).is_some_and(|it| it.state != CopyState::Primary)
+}
+
+/// What the operator confirms before a rebuild of that node's copy.
+pub fn question(service: &ServiceStatus, node: &str) -> String {
+    let name = service.name.as_str();
+    match outdated_copy(service, node).filter(|_| is_due(service, node)).map(|it| obstacle(service, it)) {
+        None => t!("ask-rebuild", name = name, node = node),
+        Some(None) => t!("ask-conversion", name = name, node = node),
+        Some(Some(why)) => format!("{why}\n{}", t!("ask-verification")),
+    }
 }
 
 /// What has become of a copy that had the older layout before its rebuild.
@@ -107,15 +116,13 @@ mod tests {
             (Old, "app.img.sfha-old-", Tone::Warn, "rebuild app b"),
             (OldWithKept, "volume forget app", Tone::Warn, "volume forget app"),
             (OldWithoutRoom, "3G", Tone::Warn, "3G"),
-            (New, "", Tone::Good, "app.img.sfha-old-"),
+            (New, "Remplacer", Tone::Good, "app.img.sfha-old-"),
         ] {
             let service = service([Old, layout, Old]);
-            let (plan, outcome) = (plan(&service, "b"), outcome(&service, "b"));
-            assert!(
-                plan.as_ref().map_or(layout == New, |it| layout != New && it.contains(before)),
-                "{plan:?}"
-            );
+            let (question, outcome) = (question(&service, "b"), outcome(&service, "b"));
+            assert!(question.contains(before), "{question}");
             assert!(outcome.0 == tone && outcome.1.contains(after), "{outcome:?}");
+            assert_eq!(["a", "b"].map(|node| is_due(&service, node)), [false, layout != New]);
         }
     }
 }

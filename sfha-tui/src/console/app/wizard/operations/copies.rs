@@ -28,10 +28,8 @@ pub static REBUILD: Operation = Operation {
     edited: App::ask_again,
     plan: |app, wizard| {
         let CopyParams { name, node } = params(wizard);
-        let conversion =
-            service(app, Some(&name), |_| true).and_then(|it| words::conversion::plan(it, &node));
-        let lines = conversion.into_iter().chain([t!("ask-rebuild", name = name, node = node)]);
-        lines.map(|it| (Tone::Warn, it)).collect()
+        let Some(service) = service(app, Some(&name), |_| true) else { return Vec::new() };
+        words::conversion::question(service, &node).lines().map(|it| (Tone::Warn, it.to_owned())).collect()
     },
     request: |_, wizard| call(method::SERVICE_REBUILD, params(wizard)),
     outcome: |_, _| vec![t!("done-requested")],
