@@ -32,6 +32,8 @@ use crate::peers::volumes::connect_here;
 /// By then the core knows that a copy is behind, and refuses the move.
 const FLUSH_MS: u64 = 10_000;
 
+const REPORT_TIMEOUT: Duration = Duration::from_secs(10);
+
 /// The volume of a new service, with the named folders and those of its Compose project.
 pub async fn new_volume(source: &Node, unit: &str, asked: &Replicate) -> Result<Replicas, Failure> {
     let mut replicas = Replicas { source: Some(source.name.clone()), ..Replicas::new(Driver::Volume) };
@@ -302,19 +304,42 @@ pub async fn forget(runtime: &Runtime, params: SnapshotParams) -> Result<(), Fai
 
 /// Refuses to choose a node that lacks a folder which it would import. It would take that folder as soon as a restore has begun.
 pub async fn check_restored(runtime: &Runtime, params: &CopyParams) -> Result<(), Failure> {
-    let lacks_files =
-        |it: &CopyStatus| it.node == params.node && it.position.is_none() && it.state != CopyState::Unknown;
-    let Some(service) = find(runtime, &params.name).ok().filter(|it| it.copies.iter().any(lacks_files))
-    else {
-        return Ok(());
-    };
     let node = find_node(runtime, &params.node)?;
+    let state = runtime.core.state();
+    if state.volume_of(&params.name).is_none() || !state.allows(&params.name, node) {
+        return Ok(());
+    }
+    let Some((service, copy)) = reported_copy(runtime, params).await else {
+        let failure = Failure::new(ErrorCode::NoCandidate).with("what", "copy");
+        let failure = failure.with("name", params.node.as_str()).with("resource", params.name.as_str());
+        // The core has its own refusal for a node without quorum.
+        return if runtime.status().quorum.quorate { Err(failure) } else { Ok(()) };
+    };
+    if copy.position.is_some() {
+        return Ok(());
+    }
     let found = survey(runtime, node, &params.name, &service.unit, service.folders.clone()).await?;
     let missing = match found.contents.contains(&Content::Volume) {
         true => found.absent.first(),
         false => first_unrestored(&found.contents).and_then(|index| service.folders.get(index)),
     };
     missing.map_or(Ok(()), |folder| Err(failed(runtime, node, &DriverProblem::NoFolder.about(folder))))
+}
+
+/// What that node has reported of its copy. A daemon that has just started needs a moment for its first report.
+async fn reported_copy(runtime: &Runtime, params: &CopyParams) -> Option<(ServiceStatus, CopyStatus)> {
+    let is_reported = |it: &&CopyStatus| it.node == params.node && it.state != CopyState::Unknown;
+    let reported = async {
+        loop {
+            if let Ok(service) = find(runtime, &params.name)
+                && let Some(copy) = service.copies.iter().find(is_reported).cloned()
+            {
+                return (service, copy);
+            }
+            tokio::time::sleep(REPORT_TIMEOUT / 100).await;
+        }
+    };
+    tokio::time::timeout(REPORT_TIMEOUT, reported).await.ok()
 }
 
 /// Refuses to remove a service whose files a node could not turn into plain folders.
