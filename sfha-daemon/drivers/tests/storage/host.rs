@@ -116,13 +116,18 @@ impl Drop for Host {
 /// Asks until the answer is the expected one.
 #[track_caller]
 pub fn wait_for<E: Debug, T: Debug + PartialEq<E>>(expected: E, ask: impl Fn() -> T) {
+    wait_within(MAX_WAIT, expected, ask);
+}
+
+#[track_caller]
+pub fn wait_within<E: Debug, T: Debug + PartialEq<E>>(limit: Duration, expected: E, ask: impl Fn() -> T) {
     let begun = Instant::now();
     loop {
         let answer = ask();
         if answer == expected {
             return;
         }
-        assert!(begun.elapsed() < MAX_WAIT, "{answer:?} instead of {expected:?}");
+        assert!(begun.elapsed() < limit, "{answer:?} instead of {expected:?}");
         std::thread::sleep(Duration::from_millis(50));
     }
 }

@@ -1,9 +1,11 @@
 //! Volumes that run out of room.
 
+use std::time::Duration;
+
 use sfha_core::driver::Answer::{Done, Failed};
 use sfha_proto::replication::DriverProblem::{Incomplete, NoImage};
 
-use crate::host::wait_for;
+use crate::host::{wait_for, wait_within};
 use crate::unit::{TOP, Unit};
 use crate::volumes::copied;
 
@@ -77,7 +79,8 @@ fn fill_and_half_empty(with_small_files: bool) {
     unit.lead(2);
     // A snapshot in the middle of the removal would keep a part of the room.
     unit.in_folder("pkill -STOP -x sfhad; rm big*[0-6]; pkill -CONT -x sfhad");
-    wait_for((true, 1 << 30), || {
+    // The repacking and the return of the lent room are two steps, and a full volume rests for up to a minute before each.
+    wait_within(Duration::from_secs(300), (true, 1 << 30), || {
         let volume = unit.position().volume.unwrap();
         (volume.free_bytes > 100 << 20, volume.size_bytes)
     });
