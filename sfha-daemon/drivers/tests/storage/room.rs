@@ -85,12 +85,13 @@ fn fill_and_half_empty(with_small_files: bool) {
     }
     unit.in_folder("rm big*[0-6]; pkill -CONT -x sfhad");
     // The repacking and the return of the lent room are two steps, and a full volume rests for up to a minute before each.
-    wait_within(Duration::from_secs(300), (true, 1 << 30), || {
+    wait_within(Duration::from_secs(300), (true, true, true), || {
         let volume = unit.position().volume.unwrap();
-        (volume.free_bytes > 100 << 20, volume.size_bytes)
+        let has_repacked = unit.host.attempt("grep repacking /run/log").0 == 0;
+        // The metadata of the small files may need the lent room for good.
+        (volume.free_bytes > 100 << 20, has_repacked, with_small_files || volume.size_bytes == 1 << 30)
     });
     assert_eq!(["a", "b"].map(create), [0, 0]);
-    unit.host.sh("grep repacking /run/log");
 }
 
 #[test]
