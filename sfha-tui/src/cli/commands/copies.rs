@@ -23,8 +23,9 @@ pub async fn rebuild(global: &Global, params: CopyParams) -> Result<(), Problem>
     let mut lines = carry_out(&session, method::SERVICE_REBUILD, &params).await?;
     if before.is_some_and(|it| conversion::is_due(&it, node)) {
         match conversion::outcome(&find(&session, name).await?, node) {
-            done @ (Tone::Good, _) => lines.push(done),
-            warning => note(warning),
+            Some(done @ (Tone::Good, _)) => lines.push(done),
+            Some(warning) => note(warning),
+            None => {}
         }
     }
     show_done(global, &lines)

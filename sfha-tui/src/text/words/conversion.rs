@@ -51,14 +51,14 @@ pub fn question(service: &ServiceStatus, node: &str) -> String {
     }
 }
 
-/// What has become of a copy that had the older layout before its rebuild.
-pub fn outcome(service: &ServiceStatus, node: &str) -> Sentence {
-    let name = service.name.as_str();
-    let Some(copy) = outdated_copy(service, node) else {
-        return (Tone::Good, t!("done-conversion", name = name, node = node));
-    };
+/// What has become of a copy that had the older layout before its rebuild; `None` while its node reports no layout.
+pub fn outcome(service: &ServiceStatus, node: &str) -> Option<Sentence> {
+    let (name, copy) = (service.name.as_str(), service.copies.iter().find(|it| it.node == node)?);
+    if !copy.volume.as_ref()?.outdated_layout {
+        return Some((Tone::Good, t!("done-conversion", name = name, node = node)));
+    }
     let why = obstacle(service, copy).unwrap_or_else(|| t!("conversion-again", name = name, node = node));
-    (Tone::Warn, why)
+    Some((Tone::Warn, why))
 }
 
 #[cfg(test)]
@@ -119,10 +119,17 @@ mod tests {
             (New, "Remplacer", Tone::Good, "app.img.sfha-old-"),
         ] {
             let service = service([Old, layout, Old]);
-            let (question, outcome) = (question(&service, "b"), outcome(&service, "b"));
+            let (question, outcome) = (question(&service, "b"), outcome(&service, "b").unwrap());
             assert!(question.contains(before), "{question}");
             assert!(outcome.0 == tone && outcome.1.contains(after), "{outcome:?}");
             assert_eq!(["a", "b"].map(|node| is_due(&service, node)), [false, layout != New]);
         }
+    }
+
+    #[test]
+    fn a_copy_without_a_report_is_not_called_converted() {
+        let mut service = service([Old; 3]);
+        service.copies.iter_mut().for_each(|copy| copy.volume = None);
+        assert_eq!(["b", "gone"].map(|node| outcome(&service, node)), [None, None]);
     }
 }
