@@ -113,6 +113,7 @@ impl Cluster {
             self.grants.count_promises(group_context!(self));
             self.local.held.accept_round(grant_context!(self), now);
         }
+        self.requests.moves.send_again(&self.grants.ledger, &mut self.outbox);
         self.outbox.dirty.mark_all();
     }
 

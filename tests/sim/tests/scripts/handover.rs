@@ -19,6 +19,20 @@ fn a_second_move_does_not_overtake_a_handover() {
     });
 }
 
+#[test]
+fn a_move_arrives_whenever_a_new_ring_crosses_it() {
+    for steps in 0..12 {
+        Script::nodes(3).vip_on(1).leased().run(|s| {
+            s.delay(Delay::Handovers);
+            s.move_to(2, "vip");
+            s.wait(ms(2 * steps));
+            s.form_ring(&[1, 2, 3]);
+            s.within(secs(3), |s| s.holds(2, "vip"));
+            s.throughout(secs(3), |s| s.holds(2, "vip"));
+        });
+    }
+}
+
 fn move_there_and_back_without_datagrams(s: &mut Run) {
     s.delay(Delay::Handovers);
     for node in [2, 1] {

@@ -95,6 +95,21 @@ impl Moves {
         }
     }
 
+    /// A round has ended. It ignores a move that is ordered while it lasts, and frees what the next holder has not taken yet.
+    pub(crate) fn send_again(&self, ledger: &Ledger, out: &mut Outbox) {
+        for movement in self.0.values() {
+            let is_forgotten = |name: &String| {
+                let from = movement.legs.get(name).and_then(|leg| leg.from);
+                ledger.goal(name).is_none() && ledger.holder(name).is_none_or(|node| Some(node) == from)
+            };
+            for (to, names) in movement.by_target() {
+                if names.iter().any(is_forgotten) {
+                    out.multicast(GroupMessage::Move { names, to });
+                }
+            }
+        }
+    }
+
     /// Answers moves that are done, have failed or are too late.
     pub(crate) fn answer(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, now: Time) {
         if self.0.is_empty() {
