@@ -1,4 +1,4 @@
-# The tests that need no lab, on each push and before a release. `.ci/run` needs a whole machine.
+# The checks and the tests that need no lab, on each push and before a release. `.ci/run` needs a whole machine.
 name: test
 
 on:
@@ -24,7 +24,19 @@ jobs:
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
           rustup toolchain install
           make test-unit
-      - name: Look for advisories about the dependencies
+
+  check:
+    runs-on: ubuntu-24.04
+    container: rust:bookworm
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - name: Check format, lints, documentation and licences
         run: |
-          assets/dev/setup.sh check
-          cargo deny check advisories
+          git config --global --add safe.directory "$GITHUB_WORKSPACE"
+          rustup toolchain install
+          make check
+      - name: Look for advisories about the dependencies
+        run: cargo deny check advisories
