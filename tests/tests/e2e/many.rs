@@ -27,6 +27,12 @@ fn move_to_second(cluster: &Cluster, count: usize) {
     cluster.wait_all_on(1, count).unwrap();
 }
 
+/// The lines about VIPs fill the end of each journal, which is all that a failed test prints.
+fn journals_without_vips(cluster: &Cluster) -> String {
+    let journals = cluster.lab().nodes().iter().map(|node| node.journal(&["-o", "short-precise"]).unwrap());
+    journals.collect::<String>().split_inclusive('\n').filter(|line| !line.contains("vip")).collect()
+}
+
 /// The lab's daemon is not optimised, and needs more than the release.
 #[test]
 fn all_vips_start_move_and_are_taken_over_on_a_starved_node() {
@@ -50,7 +56,8 @@ fn a_holder_that_is_too_slow_for_its_vips_leaves_them_to_another_node() {
     cluster.node(0).limit_cpu(Some(1)).unwrap();
     cluster.wait_all_on(1, MAX_VIPS).unwrap();
     for healthy in [1, 2] {
-        assert!(!cluster.node(healthy).journal(&["-u", "sfha"]).unwrap().contains("leaving the ring"));
+        let journal = cluster.node(healthy).journal(&["-u", "sfha"]).unwrap();
+        assert!(!journal.contains("leaving the ring"), "{}", journals_without_vips(&cluster));
     }
 }
 
