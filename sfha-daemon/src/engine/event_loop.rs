@@ -61,6 +61,9 @@ const MAX_BUSY_TIME: Duration = Duration::from_millis(10);
 /// Most VIPs of one turn that are handed over by a datagram each. For more, the group's one message is faster.
 const MAX_HANDOVERS: usize = 4;
 
+/// A daemon takes no part in the survey while more datagrams than this wait for it, for each node.
+const MAX_UNREAD_SURVEYS: usize = 2;
+
 /// What one turn sends to other nodes.
 #[derive(Default)]
 struct Outgoing {
@@ -186,7 +189,7 @@ impl EventLoop {
         for event in self.actuators.services.left_behind() {
             self.handle(event);
         }
-        let (mut idle, mut busy) = (false, Duration::ZERO);
+        let (mut idle, mut busy, mut was_survey) = (false, Duration::ZERO, false);
         while !self.left {
             // Timers and the task of the VIPs share this thread.
             if busy >= MAX_BUSY_TIME {
@@ -214,7 +217,8 @@ impl EventLoop {
                     self.catch_up();
                     None
                 }
-                Some(datagram) = self.surveys.recv() => Some(Event::Surveyed { datagram }),
+                // At most every other turn: these datagrams could take all the time of a starved daemon.
+                Some(datagram) = self.surveys.recv(), if !was_survey => Some(Event::Surveyed { datagram }),
                 Some(event) = self.corosync_events.recv(|event| translate(event, self.core.me(), &mut self.unparsable)) => Some(event),
                 Some(event) = self.events.recv(Some) => {
                     self.service_starts.observe(&event);
@@ -237,7 +241,9 @@ impl EventLoop {
                     self.publish();
                     None
                 }
+                () = std::future::ready(()), if was_survey => None,
             };
+            was_survey = matches!(event, Some(Event::Surveyed { .. }));
             if let Some(event) = event {
                 let begun = Instant::now();
                 self.take_turn(event);
@@ -432,7 +438,7 @@ impl EventLoop {
                 calls::start(request, &self.core.state().stonith, self.events_tx.clone());
             }
             // The paths of a daemon that reports nothing are not judged.
-            Action::Survey { .. } if self.overload.is_late(self.now()) => {}
+            Action::Survey { .. } if self.is_behind() => {}
             Action::Survey { report, nodes, unconfirmed } => {
                 let (mesh, lan) = addresses(self.core.state(), &nodes);
                 let (mesh_unconfirmed, lan_unconfirmed) = addresses(self.core.state(), &unconfirmed);
@@ -451,6 +457,12 @@ impl EventLoop {
             }
             Action::Leave => self.left = true,
         }
+    }
+
+    /// Other nodes would take this daemon's delay for that of their paths.
+    fn is_behind(&self) -> bool {
+        self.overload.is_late(self.now())
+            || self.surveys.len() > MAX_UNREAD_SURVEYS * self.core.state().nodes.len()
     }
 
     fn publish(&mut self) {

@@ -40,7 +40,7 @@ impl Overload {
         }
     }
 
-    /// Other nodes would take the delay of its datagrams for that of their paths.
+    /// The daemon has just shown a sign of overload.
     pub fn is_late(&self, now: Time) -> bool {
         self.signs.last().is_some_and(|at| now < *at + LATE_TIME)
     }
