@@ -128,9 +128,7 @@ chaos: setup ## random faults in the lab: make chaos SECONDS=3600 [SEED=1 NODES=
 upgrade-from: ## a cluster that serves, upgraded from an older revision: make upgrade-from REV=HEAD~100
 	@$(SETUP) build lab old
 	@./assets/dev/deb.sh lab
-	@./assets/dev/old-deb.sh "$(REV)"
-	@$(WITH_DEB) SFHA_OLD_DEB="$$(realpath $(TARGET)/upgrade/target/lab-deb/sfha_*_$(NATIVE).deb)" \
-		./assets/dev/test.sh upgrade
+	@old=$$(./assets/dev/old-deb.sh "$(REV)") && $(WITH_DEB) SFHA_OLD_DEB="$$old" ./assets/dev/test.sh upgrade
 
 .PHONY: soak-fencing
 soak-fencing: setup ## fencing in the lab, twenty rounds, fifty of two nodes, fifty of a broken line, and twenty of a dead host

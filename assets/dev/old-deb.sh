@@ -1,8 +1,7 @@
 #!/bin/sh
-# old-deb.sh REVISION: the package (lab) of an older revision, built by its own
-# scripts from a clone of its own: upgrade/target/lab-deb/ in the build folder.
-# The first time takes as long as a build from nothing; the clone and what was
-# compiled are kept.
+# old-deb.sh REVISION: prints the path of the lab package of an older revision.
+# The first call for a commit builds the package in a clone, with the scripts of that commit.
+# The package is kept, so later calls build nothing.
 set -eu
 # shellcheck source-path=SCRIPTDIR
 . "$(dirname -- "$0")/common.sh"
@@ -11,10 +10,17 @@ set -eu
 revision=$(git rev-parse --verify --quiet "$1^{commit}") || die "no such revision: $1"
 folder=$(target_dir)/upgrade
 tree=$folder/tree
+package=$folder/$revision.deb
 
-mkdir -p "$folder"
-[ -d "$tree" ] || git clone --quiet --shared --no-checkout . "$tree"
-git -C "$tree" checkout --quiet --detach "$revision"
-say "package of $(git log -1 --format='%h (%as) %s' "$revision")"
-cd "$tree"
-CARGO_TARGET_DIR=$folder/target ./assets/dev/deb.sh lab
+build() {
+	mkdir -p "$folder"
+	[ -d "$tree" ] || git clone --quiet --shared --no-checkout . "$tree"
+	git -C "$tree" checkout --quiet --detach "$revision"
+	(cd "$tree" && CARGO_TARGET_DIR=$folder/target ./assets/dev/deb.sh lab)
+	cp "$folder"/target/lab-deb/sfha_*.deb "$package.new"
+	mv "$package.new" "$package"
+}
+
+say "package of $(git log -1 --format='%h (%as) %s' "$revision")" >&2
+[ -f "$package" ] || build >&2
+printf '%s\n' "$package"
