@@ -83,6 +83,7 @@ const PAGES: &[(&str, &str)] = &[
     ("tolerance", "readiness"),
     ("exploitation", "operations"),
     ("fencing", "fencing"),
+    ("glossaire", "glossary"),
     ("hebergeurs", "providers"),
     ("limites", "limits"),
     ("mesh", "mesh"),
