@@ -111,16 +111,11 @@ done
 
 # Everything that can be refused is refused before anything is done.
 command -v cargo >/dev/null || die "cargo is missing: install Rust first (rustup reads rust-toolchain.toml)"
+case " $* " in *" demo "*) "$root/assets/dev/lab-possible.sh" ;; esac
 if [ -n "$missing" ]; then
 	command -v apt-get >/dev/null || die "this is set up for Debian; missing here:$missing"
 	[ "$(id -u)" = 0 ] || die "must be root once, to install:$missing"
 fi
-# Only the lab itself needs root beyond that.
-case " $* " in
-*" demo "*)
-	[ "$(id -u)" = 0 ] || die "must be root: the tests and the demo make network namespaces and boot nodes in them"
-	;;
-esac
 
 for triple in $targets; do
 	[ ! -d "$("${RUSTC:-rustc}" --print target-libdir --target "$triple")" ] || continue

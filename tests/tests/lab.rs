@@ -443,6 +443,27 @@ fn a_volatile_disk_loses_unsynced_writes_and_can_be_filled() {
     wait_until("free loop devices", MAX_WAIT, || devices.iter().all(is_free)).unwrap();
 }
 
+#[test]
+fn a_machine_that_cannot_boot_the_lab_is_refused_before_the_build() {
+    let setup = |before: &str| {
+        let script = format!("{before} assets/dev/setup.sh demo");
+        let mut command = Command::new("unshare");
+        command.args(["--mount", "sh", "-ec", &script]).current_dir(sfha_tests::pages::root());
+        command.output().unwrap()
+    };
+    assert!(setup("").status.success(), "{:?}", setup(""));
+    for (before, cause) in [
+        ("setpriv --bounding-set -sys_admin", "may not create namespaces"),
+        ("mount -t tmpfs -o ro none /dev/net;", "cannot open /dev/net/tun"),
+        ("umount --lazy /sys/fs/cgroup;", "cannot create control groups"),
+    ] {
+        let output = setup(before);
+        let error = String::from_utf8_lossy(&output.stderr);
+        assert!(!output.status.success(), "{before}");
+        assert!(error.contains(cause) && error.contains("make test-unit"), "{before}: {error}");
+    }
+}
+
 /// The file `diskseq` of each loop device of a lab, and its number, which changes when the device is released.
 fn loop_devices(lab: &str) -> Vec<(PathBuf, String)> {
     let of_lab = |device: PathBuf| {
