@@ -28,10 +28,6 @@ const ENDPOINT_INTERVAL_WITHOUT_SESSION: Duration = Duration::from_secs(6);
 /// Maximum age of a session (`Reject-After-Time` in the WireGuard paper).
 const SESSION_LIFETIME: Duration = Duration::from_secs(180);
 
-/// The node that follows gives up its relay after this time without answers through it and without claims of the node
-/// that decides.
-const FOLLOWER_TIMEOUT: Duration = Duration::from_secs(15);
-
 impl Paths {
     pub(super) fn choose(&mut self, node: NodeId, now: Time) -> Route {
         let Some(peer) = self.peers.get(&node) else { return Route::Direct };
@@ -44,11 +40,8 @@ impl Paths {
                 Some(relay) if relay != self.me && self.is_direct(relay) => Route::Via(relay),
                 Some(_) => current,
             },
-            (None, Route::Via(relay))
-                if peer.silent(now) >= FOLLOWER_TIMEOUT && !self.may_reach(relay, node, now) =>
-            {
-                Route::Direct
-            }
+            // The claims of the node that decides came through that relay, too.
+            (None, Route::Via(relay)) if self.is_relay_lost(relay, node, now) => Route::Direct,
             (None, current) => current,
         }
     }
@@ -79,8 +72,7 @@ impl Paths {
                 }
                 // If there is no sign of the other daemon it may be down, while its device still uses the relay.
                 let unanswered = peer.unanswering(now) >= RELAY_TIMEOUT;
-                let lost = peer.silent(now) >= RELAY_TIMEOUT && !self.may_reach(relay, node, now);
-                if !unanswered && !lost {
+                if !unanswered && !self.is_relay_lost(relay, node, now) {
                     return Route::Via(relay);
                 }
                 let claims_to_forward = self.detour(relay, node, now).is_some();
@@ -122,6 +114,11 @@ impl Paths {
         let report = self.peers.get(&relay).and_then(|peer| peer.recent_report(now));
         let entry = report.and_then(|report| report.get(&node));
         self.reaches(relay, now) && entry.is_some_and(|entry| entry.claim.direct)
+    }
+
+    fn is_relay_lost(&self, relay: NodeId, node: NodeId, now: Time) -> bool {
+        let is_silent = self.peers.get(&node).is_some_and(|peer| peer.silent(now) >= RELAY_TIMEOUT);
+        is_silent && !self.may_reach(relay, node, now)
     }
 
     /// The fastest relay; if equal, the one with the lowest id.

@@ -233,6 +233,22 @@ fn the_loss_of_a_relay_moves_its_paths_to_another() {
 }
 
 #[test]
+fn both_ends_return_to_a_healed_path_when_their_only_relay_dies() {
+    for seed in 0..40 {
+        let mut net = Net::new(seed, &[Nat::None; 3]);
+        net.run(seconds(20));
+        cut(&mut net, 2, 3);
+        let broken = net.below(60_000);
+        net.run(seconds(10) + Duration::from_millis(broken));
+        assert_eq!(works(&net, 2, 3), Ok(Route::Via(1)), "seed {seed}");
+        net.cut.clear();
+        cut(&mut net, 1, 2);
+        cut(&mut net, 1, 3);
+        wait(&mut net, 8, |net| works(net, 2, 3) == Ok(Route::Direct));
+    }
+}
+
+#[test]
 fn repeated_datagrams_change_no_route() {
     let mut net = Net::new(7, &[Nat::None; 3]);
     net.run(seconds(20));
