@@ -139,7 +139,10 @@ impl Paths {
         if now < peer.next_attempt || (!relayed && peer.direct) {
             return;
         }
-        let found = self.candidates(node, now);
+        let mut found = self.candidates(node, now);
+        if !relayed {
+            self.drop_detours(node, &mut found, now);
+        }
         let Some(peer) = self.peers.get_mut(&node) else { return };
         if relayed {
             // The result of an attempt is known when the next one is due.

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
-use super::{Action, Paths, Route};
+use super::{Action, Paths, Route, SETTLE};
 use crate::ids::NodeId;
 use crate::state::own_endpoint::is_private;
 use crate::time::Time;
@@ -19,6 +19,10 @@ const DOUBLINGS: u32 = 6;
 
 /// After this many trials, the status warns.
 const MANY_TRIALS: u32 = 5;
+
+/// One of this many attempts to find a silent neighbour may go through the router: both nodes may have new private
+/// addresses. The number is odd, because even attempts always take the first endpoint.
+const ATTEMPTS_PER_DETOUR: u32 = 11;
 
 /// This node's addresses that do not depend on a line.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -82,6 +86,10 @@ impl Paths {
         self.peers.values().filter_map(move |other| other.recent_report(now)?.get(&node)?.endpoint)
     }
 
+    fn own_endpoints(&self, now: Time) -> impl Iterator<Item = SocketAddr> {
+        self.seen_at(self.me, now).chain(self.endpoints.iter().copied())
+    }
+
     /// What a probe to that node names as this one's endpoint on the LAN.
     pub(super) fn invitation(&self, node: NodeId, now: Time) -> Option<SocketAddr> {
         let heard_at = self.peers.get(&node)?.heard_at(self.me, now);
@@ -114,16 +122,31 @@ impl Paths {
     /// Whether that node is a neighbour; `None` if nothing shows it now, as while the line is down.
     fn is_neighbour(&self, node: NodeId, now: Time) -> Option<bool> {
         let peer = self.peers.get(&node)?;
-        let own = || self.seen_at(self.me, now).chain(self.endpoints.iter().copied());
         let mut theirs = self
             .seen_at(node, now)
             .chain(peer.observed.endpoint)
             .chain(peer.member.endpoints.iter().copied());
         // Two homes often use the same private addresses.
         let is_near = |at: SocketAddr| {
-            !self.lan.addresses.contains(&at.ip()) && own().any(|own| have_one_router(own, at))
+            !self.lan.addresses.contains(&at.ip())
+                && self.own_endpoints(now).any(|own| have_one_router(own, at))
         };
         if theirs.any(is_near) { Some(true) } else { self.seen_at(node, now).next().map(|_| false) }
+    }
+
+    /// Removes the endpoints that lead to a silent neighbour through the router. The neighbour is probably off or
+    /// unplugged, and its path would need the line if it returned during such an attempt.
+    pub(super) fn drop_detours(&self, node: NodeId, endpoints: &mut Vec<SocketAddr>, now: Time) {
+        let Some(peer) = self.peers.get(&node) else { return };
+        let public = || self.own_endpoints(now).filter(|own| !self.lan.addresses.contains(&own.ip()));
+        let is_detour = |at: &SocketAddr| public().any(|own| have_one_router(own, *at));
+        let mut known = endpoints.iter().chain(&peer.observed.endpoint);
+        let has_lan = !peer.lan.is_blocked() && known.any(|at| is_private(at.ip()) && !is_detour(at));
+        let is_heard_by_others = peer.unanswering(now) >= SETTLE;
+        let is_detour_due = peer.attempts % ATTEMPTS_PER_DETOUR == ATTEMPTS_PER_DETOUR - 1;
+        if has_lan && !is_heard_by_others && !is_detour_due {
+            endpoints.retain(|at| !is_detour(at));
+        }
     }
 
     /// Moves a working path to the LAN.

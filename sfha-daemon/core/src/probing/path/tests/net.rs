@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use super::super::lan::OwnLan;
 use super::super::wire::Datagram;
 use super::super::{Action, Member, Observation, Paths, Route};
 use crate::ids::NodeId;
@@ -25,6 +26,18 @@ pub enum Nat {
     None,
     Cone,
     Symmetric,
+    /// All such nodes share a LAN. Their router forwards a port to each, also from that LAN.
+    Home,
+}
+
+/// The endpoint of a node at home on its LAN.
+pub fn on_lan(id: NodeId) -> SocketAddr {
+    ([192, 168, 1, u8::try_from(id).unwrap()], 51820).into()
+}
+
+/// Its forwarded port.
+pub fn on_router(id: NodeId) -> SocketAddr {
+    ([203, 0, 113, 7], u16::try_from(id).unwrap()).into()
 }
 
 #[derive(Debug, Clone)]
@@ -107,6 +120,7 @@ pub struct Net {
     pub now: u64,
     pub nodes: BTreeMap<NodeId, Machine>,
     pub cut: BTreeSet<(NodeId, NodeId)>,
+    pub is_lan_blocked: bool,
     pub loss_permille: u64,
     pub latency: BTreeMap<(NodeId, NodeId), u64>,
     events: BinaryHeap<Reverse<Entry>>,
@@ -126,6 +140,7 @@ impl Net {
             now: 0,
             nodes: BTreeMap::new(),
             cut: BTreeSet::new(),
+            is_lan_blocked: false,
             loss_permille: 0,
             latency: BTreeMap::new(),
             events: BinaryHeap::new(),
@@ -154,7 +169,7 @@ impl Net {
             };
             net.nodes.insert(id, machine);
         }
-        let members: BTreeMap<NodeId, Member> = ids.iter().map(|id| (*id, member(*id))).collect();
+        let members = net.members();
         for id in ids {
             let now = net.time();
             let machine = net.nodes.get_mut(&id).unwrap();
@@ -167,6 +182,23 @@ impl Net {
             net.after(wait * MS, Event::Poll(id));
         }
         net
+    }
+
+    fn is_at_home(&self, id: NodeId) -> bool {
+        self.nodes[&id].nat == Nat::Home
+    }
+
+    fn members(&self) -> BTreeMap<NodeId, Member> {
+        let of = |id| match self.is_at_home(id) {
+            true => Member { endpoints: vec![on_router(id)], ..member(id) },
+            false => member(id),
+        };
+        self.nodes.keys().map(|id| (*id, of(*id))).collect()
+    }
+
+    /// Where a node's WireGuard sends the packets for another node.
+    pub fn endpoint(&self, from: NodeId, to: NodeId) -> Option<SocketAddr> {
+        self.nodes[&from].peers[&to].endpoint
     }
 
     /// SplitMix64.
@@ -225,7 +257,7 @@ impl Net {
     /// Restarts the daemon, by whose clock the simulation began at `unix`; the WireGuard device keeps running.
     pub fn restart(&mut self, id: NodeId, unix: i64) {
         let now = self.time();
-        let members: BTreeMap<NodeId, Member> = self.nodes.keys().map(|id| (*id, member(*id))).collect();
+        let members = self.members();
         let machine = self.nodes.get_mut(&id).unwrap();
         let relays = machine.paths.relays();
         machine.paths = Paths::new(id, unix);
@@ -260,6 +292,10 @@ impl Net {
             (*id, Observation { endpoint: wg.endpoint, handshake, rx_bytes: wg.rx_bytes })
         };
         let observed = machine.peers.iter().map(observe).collect();
+        if machine.nat == Nat::Home {
+            let endpoint = on_lan(id);
+            machine.paths.set_lan(OwnLan { endpoint: Some(endpoint), addresses: [endpoint.ip()].into() });
+        }
         if machine.up {
             machine.paths.observe(&observed, now);
             self.drain(id);
@@ -279,7 +315,12 @@ impl Net {
                 Action::Try(peer, endpoint) => {
                     self.nodes.get_mut(&id).unwrap().peers.get_mut(&peer).unwrap().endpoint = Some(endpoint);
                 }
-                Action::Prefer { .. } => panic!("no two nodes share a router"),
+                Action::Prefer { .. } if self.is_lan_blocked => {}
+                Action::Prefer { node, endpoint, .. } => {
+                    self.nodes.get_mut(&id).unwrap().peers.get_mut(&node).unwrap().endpoint = Some(endpoint);
+                    let echo = Inner { from: id, to: node, passed: vec![id], datagram: None };
+                    self.route_inner(id, echo, Route::Direct);
+                }
                 Action::Reset(peer, endpoint) => {
                     let wg = self.nodes.get_mut(&id).unwrap().peers.get_mut(&peer).unwrap();
                     let endpoint = endpoint.or(wg.endpoint);
@@ -346,12 +387,18 @@ impl Net {
 
     fn transmit(&mut self, from: NodeId, peer: NodeId, packet: Packet) {
         let Some(target) = self.nodes[&from].peers[&peer].endpoint else { return };
+        if target == on_lan(peer) {
+            if self.is_at_home(from) && !self.is_lan_blocked && !self.cut.contains(&(from, peer)) {
+                self.after(MS / 5, Event::Packet(from, on_lan(from), peer, packet));
+            }
+            return;
+        }
         let now = self.now;
         let random = 1024 + u16::try_from(self.below(60_000)).unwrap();
         let machine = self.nodes.get_mut(&from).unwrap();
         let ip = member(from).endpoints[0].ip();
         let port = match machine.nat {
-            Nat::None => 51820,
+            Nat::None | Nat::Home => 51820,
             Nat::Cone => machine.port,
             Nat::Symmetric => match machine.mappings.get(&target) {
                 Some((port, used)) if now - used < 30_000 * MS => *port,
@@ -359,14 +406,14 @@ impl Net {
             },
         };
         machine.mappings.insert(target, (port, now));
-        let source = SocketAddr::new(ip, port);
-        let Some(to) = self.nodes.keys().copied().find(|id| member(*id).endpoints[0].ip() == target.ip())
-        else {
-            return;
-        };
+        let source = if self.is_at_home(from) { on_router(from) } else { SocketAddr::new(ip, port) };
+        let is_target =
+            |id: &NodeId| on_router(*id) == target || member(*id).endpoints[0].ip() == target.ip();
+        let Some(to) = self.nodes.keys().copied().find(is_target) else { return };
         let machine = &self.nodes[&to];
         let open = match machine.nat {
             Nat::None => target.port() == 51820,
+            Nat::Home => true,
             Nat::Cone | Nat::Symmetric => machine
                 .mappings
                 .get(&source)

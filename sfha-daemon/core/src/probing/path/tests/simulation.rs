@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use super::super::{Health, Route};
-use super::net::{Nat, Net};
+use super::net::{Nat, Net, on_lan, on_router};
 use crate::ids::NodeId;
 use crate::time::Time;
 
@@ -267,5 +267,48 @@ fn repeated_datagrams_change_no_route() {
             net.run(Duration::from_millis(50));
         }
         assert_eq!(switches(&net), before, "daemon running: {up}");
+    }
+}
+
+fn uses_lan(net: &Net) -> bool {
+    (net.endpoint(2, 3), net.endpoint(3, 2)) == (Some(on_lan(3)), Some(on_lan(2)))
+}
+
+/// Nodes 2 and 3 are neighbours that have met through their router.
+fn home(seed: u64) -> Net {
+    let mut net = Net::new(seed, &[Nat::None, Nat::Home, Nat::Home]);
+    net.run(seconds(20));
+    assert!(uses_lan(&net), "seed {seed}");
+    net
+}
+
+#[test]
+fn a_neighbour_that_was_unplugged_returns_on_the_lan() {
+    for seed in 0..60 {
+        let mut net = home(seed);
+        cut(&mut net, 1, 3);
+        cut(&mut net, 2, 3);
+        let away = 3000 + net.below(15_000);
+        net.run(Duration::from_millis(away));
+        net.cut.clear();
+        wait(&mut net, 10, |net| works(net, 2, 3).is_ok());
+        assert!(uses_lan(&net), "seed {seed}, after {away} ms");
+    }
+}
+
+#[test]
+fn neighbours_go_through_their_router_while_their_lan_is_blocked() {
+    for (seed, has_third) in (0..40).zip([true, false].into_iter().cycle()) {
+        let mut net = home(seed);
+        if !has_third {
+            cut(&mut net, 1, 2);
+            cut(&mut net, 1, 3);
+        }
+        net.is_lan_blocked = true;
+        let is_found =
+            |net: &Net| works(net, 2, 3) == Ok(Route::Direct) && net.endpoint(2, 3) == Some(on_router(3));
+        wait(&mut net, if has_third { 5 } else { 30 }, is_found);
+        net.is_lan_blocked = false;
+        wait(&mut net, 70, uses_lan);
     }
 }
