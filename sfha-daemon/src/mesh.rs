@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use sfha_carriers::resolver::lookup_endpoint;
 use sfha_core::probing::path::Health;
+use sfha_core::probing::path::lan::OwnLan;
 use sfha_core::state::mesh::{host, relayed, relays_of, wanted_peers};
 use sfha_core::state::mesh_vips::{Holders, is_mesh_vip, leads_peers_to_vips};
 use sfha_core::state::rotation::{self, HandshakeWatch, keys_of};
@@ -129,6 +130,7 @@ pub struct MeshHandle {
     device: Arc<Device>,
     key: watch::Receiver<PrivateKey>,
     view: watch::Receiver<Arc<MeshStatus>>,
+    lan: watch::Receiver<OwnLan>,
 }
 
 impl MeshHandle {
@@ -142,6 +144,12 @@ impl MeshHandle {
     #[must_use]
     pub fn key(&self) -> PrivateKey {
         self.key.borrow().clone()
+    }
+
+    /// The endpoint at which this node's neighbours reach it.
+    #[must_use]
+    pub fn lan_endpoint(&self) -> Option<SocketAddr> {
+        self.lan.borrow().endpoint
     }
 
     /// Waits for the first observation, for which the task has given the peers time to answer a probe.
@@ -230,6 +238,7 @@ pub struct MeshTask {
     systemd: Systemd,
     follow: Followed,
     view: watch::Sender<Arc<MeshStatus>>,
+    lan: watch::Receiver<OwnLan>,
     applied: Option<Vec<Peer>>,
     /// `None` until the device has been read for the first time.
     prober: Option<PathHandle>,
@@ -251,7 +260,9 @@ impl MeshTask {
         let LocalConfig { me, paths, file, key } = own;
         let (view, watcher) = watch::channel(Arc::new(view::empty(&file, &key, &device)));
         let (published_key, key_watcher) = watch::channel(key.clone());
-        let handle = MeshHandle { device: Arc::clone(&device), key: key_watcher, view: watcher };
+        let lan = own_lan::follow(netlink.clone(), file.port);
+        let handle =
+            MeshHandle { device: Arc::clone(&device), key: key_watcher, view: watcher, lan: lan.clone() };
         let conf = wg_conf::writer(paths.wg_conf());
         let task = Self {
             device,
@@ -269,6 +280,7 @@ impl MeshTask {
             systemd,
             follow,
             view,
+            lan,
             applied: None,
             prober: None,
             forwarding: Forwarding::default(),
@@ -327,7 +339,7 @@ impl MeshTask {
                 &self.follow,
                 &adopted,
                 status.clone(),
-                own_lan::follow(self.netlink.clone(), self.file.port),
+                self.lan.clone(),
             )
         });
         prober.observe(status.clone(), self.file.mtu);

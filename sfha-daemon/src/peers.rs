@@ -6,6 +6,7 @@ pub mod client;
 pub mod images;
 pub mod inspect;
 pub mod join_turn;
+mod lan_endpoints;
 mod limits;
 pub mod missed;
 pub mod old_nodes;

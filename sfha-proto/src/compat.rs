@@ -86,6 +86,8 @@ pub enum Feature {
     NamedEndpoints,
     /// After an absence, it takes nothing before it has met the daemons of most nodes.
     CautiousReturn,
+    /// It tells another daemon its endpoint on the LAN, for a node that joins.
+    LanEndpoints,
 }
 
 impl Feature {
@@ -128,6 +130,7 @@ impl Feature {
             | Self::LastPrimaries
             | Self::Operations
             | Self::GrowingVolumes
+            | Self::LanEndpoints
             | Self::NamedEndpoints
             | Self::CautiousReturn => Release::V0_5,
         }

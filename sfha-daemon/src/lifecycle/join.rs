@@ -55,6 +55,7 @@ use crate::storage::store::{self, Node};
 
 mod contact;
 mod lan;
+mod neighbours;
 
 /// Deadline of a join if the request has none.
 const DEFAULT_DEADLINE: Duration = Duration::from_secs(60);
@@ -242,6 +243,7 @@ impl Attempt {
         progress.step(Step::Files);
         undo.will_write(&written_files(paths))?;
         let node = write_files(paths, &self.name, file, key, &admission)?;
+        neighbours::meet(&node, &admission.lan_endpoints, netlink, systemd).await?;
 
         undo.will_start_corosync();
         stop_stale_corosync(systemd).await?;

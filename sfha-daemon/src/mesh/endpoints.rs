@@ -45,6 +45,8 @@ pub struct Endpoints {
     paths: Paths,
     inner: Arc<Mutex<Inner>>,
     changed: Arc<Notify>,
+    /// Keeps an older write of the file from ending after a newer one.
+    saving: Arc<tokio::sync::Mutex<()>>,
 }
 
 #[derive(Debug, Default)]
@@ -76,7 +78,12 @@ impl Endpoints {
             }
         };
         let inner = Inner { saved: good.clone(), good, ..Inner::default() };
-        Self { paths: paths.clone(), inner: Arc::new(Mutex::new(inner)), changed: Arc::default() }
+        Self {
+            paths: paths.clone(),
+            inner: Arc::new(Mutex::new(inner)),
+            changed: Arc::default(),
+            saving: Arc::default(),
+        }
     }
 
     fn lock(&self) -> MutexGuard<'_, Inner> {
@@ -179,20 +186,31 @@ impl Endpoints {
         let mut inner = self.lock();
         inner.good.retain(|node, _| members.contains(node));
         inner.good.extend(good);
-        let due = inner.saved_at.is_none_or(|at| at.elapsed() >= SAVE_INTERVAL);
+        // Without its saved endpoint, a boot would look for a new neighbour through the router.
+        let has_new_node = inner.good.keys().any(|node| !inner.saved.contains_key(node));
+        let due = has_new_node || inner.saved_at.is_none_or(|at| at.elapsed() >= SAVE_INTERVAL);
         if inner.good == inner.saved || !due {
             return;
         }
         (inner.saved, inner.saved_at) = (inner.good.clone(), Some(Instant::now()));
-        let file = EndpointFile { version: FORMAT, good: inner.good.clone() };
-        let path = self.paths.endpoints();
+        let this = self.clone();
         tokio::spawn(async move {
-            let text = serde_json::to_vec_pretty(&file).unwrap_or_default();
-            if let Err(failure) = files::off_loop(move || files::write_atomic(&path, &text, 0o644)).await {
+            let _turn = this.saving.lock().await;
+            let (paths, good) = (this.paths.clone(), this.lock().saved.clone());
+            if let Err(failure) = files::off_loop(move || save(&paths, good)).await {
                 warn!(%failure, "cannot save the endpoints");
             }
         });
     }
+}
+
+/// Writes the endpoints that work.
+///
+/// # Errors
+/// `file-write`.
+pub fn save(paths: &Paths, good: BTreeMap<NodeId, SocketAddr>) -> Result<(), Failure> {
+    let text = serde_json::to_vec_pretty(&EndpointFile { version: FORMAT, good }).unwrap_or_default();
+    files::write_atomic(&paths.endpoints(), &text, 0o644)
 }
 
 fn read(paths: &Paths) -> Result<BTreeMap<NodeId, SocketAddr>, Failure> {

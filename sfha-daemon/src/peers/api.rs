@@ -2,7 +2,7 @@
 //! node may read the state, the history, the secret and the logs of services, test a port or a check, open a stream,
 //! and have this node's key rotated.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
@@ -34,7 +34,7 @@ use crate::peers::port_test::PortTest;
 use crate::peers::rotation::Rotator;
 use crate::peers::server::Service;
 use crate::peers::stream::Purpose;
-use crate::peers::{join_turn, old_nodes, volumes};
+use crate::peers::{join_turn, lan_endpoints, old_nodes, volumes};
 use crate::storage::config_file::ConfigFile;
 use crate::storage::files;
 use crate::storage::store::Node;
@@ -62,6 +62,8 @@ pub enum Request {
     },
     /// The answer is the versions of the Compose projects that run there.
     Projects,
+    /// The answer is the node's endpoint on its LAN, if it has one.
+    LanEndpoint,
     /// The answer is a list of the events that a node has missed.
     Missed {
         /// Its name.
@@ -132,6 +134,9 @@ pub struct Admission {
     /// The mesh is isolated on the node that admits it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub isolated: bool,
+    /// The endpoints of the members on their LANs.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub lan_endpoints: BTreeMap<NodeId, SocketAddr>,
 }
 
 /// The dependencies of the API.
@@ -172,6 +177,7 @@ impl Service for Api {
                 encode(&on_behalf_of(by.map(Operator::from), self.rotate_key(step)).await)
             }
             Request::Projects => encode(&Ok(super::projects::running(&self.core.state()))),
+            Request::LanEndpoint => encode(&Ok(self.mesh.as_ref().and_then(MeshHandle::lan_endpoint))),
             Request::Secret { id } => {
                 let text =
                     self.node.secret.find(&id).map(|secret| Zeroizing::new(STANDARD.encode(secret.reveal())));
@@ -233,6 +239,8 @@ impl Api {
         if turn.is_some() {
             self.prepare_for(request).await?;
         }
+        // The members answer while the command is on its way.
+        let lan_endpoints = tokio::spawn(lan_endpoints::collect(self.clone()));
         let add = Command::AddNode {
             invite: request.claims.invite.clone(),
             name: request.name.clone(),
@@ -266,6 +274,7 @@ impl Api {
             secret: STANDARD.encode(self.node.secret.own().reveal()).into(),
             corosync_key: STANDARD.encode(&*key).into(),
             isolated: matches!(ConfigFile::load(&self.node.paths), Ok(Some(file)) if file.isolated == Some(true)),
+            lan_endpoints: lan_endpoints.await.unwrap_or_default(),
         })
     }
 
@@ -322,6 +331,7 @@ pub(super) fn authorise(
         }
         Request::State
         | Request::Projects
+        | Request::LanEndpoint
         | Request::Inspect(_)
         | Request::Secret { .. }
         | Request::RotateKey { .. }

@@ -196,6 +196,14 @@ impl Connection {
         }
     }
 
+    /// Reads the node's endpoint on its LAN.
+    pub(super) async fn lan_endpoint(self, deadline: Instant) -> Result<Option<SocketAddr>, Failure> {
+        match self {
+            Self::Channel(mut channel) => ask(&mut channel, &Request::LanEndpoint, deadline).await,
+            Self::Http(_) => Ok(None),
+        }
+    }
+
     /// Sends a request of a [`port_test`](super::port_test).
     pub(super) async fn port_test(
         self,

@@ -73,7 +73,6 @@ pub fn run(first: u64, time: Duration) -> Result<Summary> {
         let (nat, endpoints) = KINDS[usize::try_from(seed)? % KINDS.len()];
         let cluster = Cluster::fresh(home::with_home(LabOptions::unique("chaos"), nat))?;
         home::form(&cluster, endpoints, "lan")?;
-        home::wait_for_lan(&cluster)?;
         let home = Home { watcher: cluster.lab().watch_address(home::VIP.into())?, cluster, endpoints };
         let mut rng = Rng::new(seed);
         let faults: Vec<Fault> = (0..FAULTS_OF_A_HOME).map(|_| draw(&mut rng)).collect();

@@ -19,8 +19,21 @@ fn fresh() -> Cluster {
 fn formed(endpoints: Endpoints) -> Cluster {
     let cluster = fresh();
     form(&cluster, endpoints, "lan").unwrap();
-    wait_for_lan(&cluster).unwrap();
     cluster
+}
+
+#[test]
+fn a_joining_node_sends_its_first_packet_to_its_neighbour_over_the_lan() {
+    let cluster = fresh();
+    // WireGuard's messages of type 4 carry data. The router is 10.77.0.52.
+    let rules = "table ip detour { chain output { type filter hook output priority 0; \
+        ip daddr 10.77.0.52 udp sport 51820 @th,64,8 4 counter; }; }";
+    HOME.iter().try_for_each(|it| cluster.node(*it).exec_ok(&["nft", rules]).map(drop)).unwrap();
+    form(&cluster, Endpoints::Forwarded, "lan").unwrap();
+    for node in HOME {
+        let counted = cluster.node(node).sh("nft list table ip detour").unwrap();
+        assert!(counted.contains("counter packets 0 "), "{counted}");
+    }
 }
 
 #[test]

@@ -65,6 +65,7 @@ async fn only_a_token_of_the_old_version_lets_an_unauthenticated_initiator_admit
         secret: Secret::default(),
         corosync_key: Secret::default(),
         isolated: false,
+        lan_endpoints: [].into(),
     };
     let answer = serde_json::to_value(&admission).unwrap();
     let router = Router::new().route("/v1/join", post(async move || axum::Json(answer)));

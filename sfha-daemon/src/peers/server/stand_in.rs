@@ -96,6 +96,7 @@ impl StandIn {
             secret: Secret::default(),
             corosync_key: Secret::default(),
             isolated: false,
+            lan_endpoints: [].into(),
         }
     }
 }
@@ -115,6 +116,7 @@ impl Service for StandIn {
             Request::Join(join) => encode(&Ok(self.admit(&join.claims.invite, &join.public_key))),
             Request::State | Request::Projects => encode(&Ok(&*lock(&self.state))),
             Request::Secret { .. }
+            | Request::LanEndpoint
             | Request::TestPort { .. }
             | Request::Connect { .. }
             | Request::Inspect(_)

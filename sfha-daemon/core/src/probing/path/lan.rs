@@ -8,6 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
+use ipnet::IpNet;
+
 use super::{Action, Paths, Route, SETTLE};
 use crate::ids::NodeId;
 use crate::state::own_endpoint::is_private;
@@ -49,6 +51,25 @@ fn have_one_router(one: SocketAddr, other: SocketAddr) -> bool {
         (IpAddr::V6(one), IpAddr::V6(other)) => one.segments()[..4] == other.segments()[..4],
         (one, other) => one == other,
     }
+}
+
+/// Whether a joining node calls a member at `lan`, the endpoint that the member has named for its neighbours. Only a
+/// handshake proves that they are neighbours, because two homes often use the same private addresses.
+///
+/// `networks` are the joining node's addresses. `own` and `theirs` are the endpoints of both nodes in the state.
+#[must_use]
+pub fn may_be_neighbour(
+    lan: SocketAddr,
+    networks: &[IpNet],
+    own: Option<SocketAddr>,
+    theirs: Option<SocketAddr>,
+) -> bool {
+    let is_on_link = |at: SocketAddr| networks.iter().any(|network| network.contains(&at.ip()));
+    let is_own = networks.iter().any(|network| network.addr() == lan.ip());
+    let has_lasting_path = theirs.is_some_and(|at| is_private(at.ip()) && is_on_link(at));
+    let is_near =
+        is_on_link(lan) || own.zip(theirs).is_some_and(|(own, theirs)| have_one_router(own, theirs));
+    is_private(lan.ip()) && is_near && !is_own && !has_lasting_path
 }
 
 impl Lan {

@@ -98,3 +98,25 @@ fn a_third_node_introduces_neighbours_and_they_call_each_other_once() {
         assert_eq!(alone.actions.iter().filter(|it| it.1 == call).count(), calls);
     }
 }
+
+#[test]
+fn a_joining_node_calls_the_lan_of_each_member_that_may_be_its_neighbour() {
+    let networks =
+        ["192.168.1.2/24", "10.0.0.2/30", "fd00::2/64", "2001:db8::2/64"].map(|it| it.parse().unwrap());
+    for (lan, theirs, is_called, why) in [
+        (THEIRS, "203.0.113.7:2", true, "a forwarded port"),
+        (THEIRS, "home.example:2", true, "a host name"),
+        (THEIRS, "[2001:db8::3]:1", true, "a prefix that ends with the line"),
+        ("[fd00::3]:1", "[2001:db8::3]:1", true, "a LAN without IPv4"),
+        ("192.168.9.3:1", "203.0.113.7:2", true, "another network of the same router"),
+        ("192.168.9.3:1", "203.0.113.8:2", false, "another home"),
+        (OWN, "203.0.113.7:2", false, "another home behind the same CGNAT"),
+        (THEIRS, "10.0.0.1:1", false, "a dedicated link"),
+        (THEIRS, THEIRS, false, "the endpoint is on the LAN already"),
+        ("203.0.113.7:2", "203.0.113.7:2", false, "a public address"),
+    ] {
+        let found =
+            lan::may_be_neighbour(lan.parse().unwrap(), &networks, ROUTER.parse().ok(), theirs.parse().ok());
+        assert_eq!(found, is_called, "{why}");
+    }
+}
