@@ -134,7 +134,7 @@ upgrade-from: ## a cluster that serves, upgraded from an older revision: make up
 soak-fencing: setup ## fencing in the lab, twenty rounds, fifty of two nodes, fifty of a broken line, and twenty of a dead host
 	@./assets/dev/deb.sh lab
 	@$(WITH_DEB) SFHA_FENCE_ROUNDS=20 SFHA_DUEL_ROUNDS=50 SFHA_BREAK_ROUNDS=50 SFHA_DEAD_HOST_ROUNDS=20 \
-		cargo nextest run --profile soak --no-capture --test e2e --test guest -E 'test(fencing::) or test(dead_host)'
+		cargo nextest run --profile soak --no-capture --test e2e --test guest -E 'test(fencing::) or test(dead_host) or test(home::no_break)'
 
 .PHONY: soak-services
 soak-services: ## a service on a node that is cut off, hangs and is busy: make soak-services ROUNDS=100

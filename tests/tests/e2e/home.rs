@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use sfha_proto::mesh::TokenMade;
+use sfha_providers::proxmox::FaultKind;
 use sfha_tests::cluster::{Cluster, MAX_WAIT};
 use sfha_tests::home::{Endpoints, HOME, form, outlive_break, set_clock, wait_for_lan, with_home};
 use sfha_tests::lab::{LabOptions, Nat, wait_until};
@@ -99,7 +100,8 @@ fn a_node_that_boots_with_a_late_clock_returns_once_it_is_set() {
 fn no_break_at_home_powers_off_the_rented_node() {
     let cluster = formed(Endpoints::Detected);
     let provider = cluster.fence_by_stand_in("{}").unwrap();
-    for seconds in [5, 10, 1, 3, 7, 2, 9, 4, 8, 6].into_iter().cycle().take(rounds("SFHA_FENCE_ROUNDS", 4)) {
+    provider.fault("/", FaultKind::Slow(Duration::from_secs(1)), None);
+    for seconds in [5, 10, 1, 3, 7, 2, 9, 4, 8, 6].into_iter().cycle().take(rounds("SFHA_BREAK_ROUNDS", 4)) {
         outlive_break(&cluster, Duration::from_secs(seconds)).unwrap();
         assert_eq!(provider.runs(101), Some(true), "after {seconds} s");
         assert_eq!(cluster.status(1).unwrap().fencing.pending, [""; 0], "after {seconds} s");
