@@ -89,6 +89,8 @@ enum Verb {
         /// To the site, if that differs
         down: Option<Lane>,
     },
+    /// Change the router of a node
+    Router { name: String, node: String, change: RouterChange },
     /// End partitions, blocks and losses
     Heal { name: String },
     /// Print the journal of a node, also of one that is off; further arguments are journalctl's
@@ -110,6 +112,20 @@ enum Verb {
     Clean,
 }
 
+#[derive(Debug, Clone, Copy, clap::ValueEnum)]
+enum RouterChange {
+    /// Forward a port to the node's WireGuard, with NAT loopback, and print its endpoint
+    Forward,
+    /// Lose the line and the public address
+    Offline,
+    /// Get them back
+    Online,
+    /// Forget all mappings, and take the usual public address
+    Restart,
+    /// Forget all mappings, and take another public address
+    Renumber,
+}
+
 #[derive(Debug, clap::Args)]
 struct Up {
     /// What the other commands call it: a-z, 0-9 and '-'
@@ -126,6 +142,12 @@ struct Up {
     /// The same with a router that takes another port for each destination
     #[arg(long, value_name = "NODE")]
     symmetric_nat: Vec<usize>,
+    /// Put these nodes on one LAN behind one router, as in `--home 2,3`; may be repeated
+    #[arg(long, value_name = "NODES")]
+    home: Vec<String>,
+    /// The homes are behind CGNAT
+    #[arg(long, requires = "home")]
+    cgnat: bool,
     /// Put these nodes behind one line, as in `--site 1,2`, which `line` then sets; may be repeated
     #[arg(long, value_name = "NODES")]
     site: Vec<String>,
@@ -186,6 +208,7 @@ fn run(verb: Verb) -> Result<ExitCode> {
             let lab = Lab::attach(&name)?;
             lab.set_line(lab.find_node(&node)?.index(), Line { up, down: down.unwrap_or(up) })?;
         }
+        Verb::Router { name, node, change } => change_router(Lab::attach(&name)?.find_node(&node)?, change)?,
         Verb::Heal { name } => Lab::attach(&name)?.heal()?,
         Verb::Journal { name, node, arguments } => {
             let arguments: Vec<_> = arguments.iter().map(String::as_str).collect();
@@ -233,10 +256,11 @@ fn hold(up: &Up) -> Result<()> {
             options = options.behind_nat(node.checked_sub(1).context("nodes count from 1")?, nat);
         }
     }
+    for home in &up.home {
+        options = options.home(&indices(home)?, if up.cgnat { Nat::Carrier } else { Nat::Cone });
+    }
     for site in &up.site {
-        let nodes: Option<Vec<_>> =
-            site.split(',').map(|node| node.parse::<usize>().ok()?.checked_sub(1)).collect();
-        options = options.site(&nodes.context("a site is a list of numbers from 1")?, Line::default());
+        options = options.site(&indices(site)?, Line::default());
     }
     let lab = Lab::up(&options)?;
     let (name, nodes, ms) = (&up.name, up.nodes, start.elapsed().as_millis());
@@ -248,6 +272,21 @@ fn hold(up: &Up) -> Result<()> {
         thread::park_timeout(Duration::from_millis(100));
     }
     lab.down()
+}
+
+fn indices(nodes: &str) -> Result<Vec<usize>> {
+    let index = |node: &str| node.parse::<usize>().ok()?.checked_sub(1);
+    nodes.split(',').map(|node| index(node).context("name the nodes by their numbers, as in 1,2")).collect()
+}
+
+fn change_router(node: &sfha_tests::lab::Node, change: RouterChange) -> Result<()> {
+    match change {
+        RouterChange::Forward => print(&format!("{}\n", node.forward_port()?)),
+        RouterChange::Offline => node.set_online(false),
+        RouterChange::Online => node.set_online(true),
+        RouterChange::Restart => node.reconnect(false),
+        RouterChange::Renumber => node.reconnect(true),
+    }
 }
 
 /// Set for a process that holds a detached lab.
