@@ -37,6 +37,8 @@ enum Fault {
     Break(Duration, Return),
     /// The power of one node is cut, and comes back.
     PowerCut(usize),
+    /// The cable of one node at home is pulled for that long.
+    Unplug(usize, Duration),
     /// The whole home loses power. Its nodes boot before the line is back, perhaps with a late clock.
     Blackout { is_late: bool, line: Return },
 }
@@ -94,11 +96,14 @@ pub fn run(first: u64, time: Duration) -> Result<Summary> {
 fn draw(rng: &mut Rng) -> Fault {
     let line =
         rng.pick(&[Return::Unchanged, Return::Restarted, Return::Renumbered]).unwrap_or(Return::Unchanged);
-    match rng.below(8) {
+    match rng.below(9) {
         0 => Fault::Blackout { is_late: rng.chance(500), line },
         1 | 2 => Fault::PowerCut(rng.pick(&[RENTED, HOME[0], HOME[1]]).unwrap_or(RENTED)),
         // Longer than a mapping lasts behind CGNAT.
         3 => Fault::Break(Duration::from_millis(rng.range(12_000, 40_000)), line),
+        4 => {
+            Fault::Unplug(rng.pick(&HOME).unwrap_or(HOME[0]), Duration::from_millis(rng.range(2000, 15_000)))
+        }
         _ => Fault::Break(Duration::from_millis(rng.range(300, 12_000)), line),
     }
 }
@@ -118,6 +123,11 @@ impl Home {
                 summary.breaks += 1;
             }
             Fault::PowerCut(node) => cluster.boot_after_power_cut(node).map(drop)?,
+            Fault::Unplug(node, time) => {
+                cluster.node(node).unplug()?;
+                sleep(time);
+                cluster.node(node).plug()?;
+            }
             Fault::Blackout { is_late, line } => self.outlive_blackout(is_late, line)?,
         }
         cluster.wait_in_step(&all, HEALED_WITHIN)?;

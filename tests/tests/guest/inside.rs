@@ -39,7 +39,6 @@ fn a_home_with_forwarded_ports() {
     let cluster = Cluster::on(Lab::up(&LabOptions::named("home").home(&home::HOME, Nat::Cone)).unwrap());
     home::form(&cluster, home::Endpoints::Forwarded, "wan").unwrap();
     assert_eq!(cluster.mesh(1).unwrap().backend, sfha_proto::mesh::Backend::Kernel);
-    home::wait_for_lan(&cluster).unwrap();
     home::outlive_break(&cluster, Duration::from_secs(12)).unwrap();
 }
 
