@@ -94,6 +94,8 @@ pub struct Machine {
 enum Event {
     Packet(NodeId, SocketAddr, NodeId, Packet),
     Poll(NodeId),
+    /// The device of the first node gets the endpoint of the second on their LAN.
+    Trial(NodeId, NodeId),
     Timeout(NodeId),
 }
 
@@ -153,7 +155,7 @@ impl Net {
         let ids: Vec<NodeId> = (1..).take(nats.len()).collect();
         for (id, nat) in ids.iter().copied().zip(nats) {
             for other in ids.iter().copied().filter(|other| *other < id) {
-                let ms = 1 + net.below(30);
+                let ms = if *nat == Nat::Home && net.is_at_home(other) { 0 } else { 1 + net.below(30) };
                 net.latency.insert((other, id), ms);
                 net.latency.insert((id, other), ms);
             }
@@ -229,6 +231,15 @@ impl Net {
             self.now = entry.0;
             match entry.2 {
                 Event::Packet(from, source, to, packet) => self.arrive(from, source, to, packet),
+                Event::Trial(from, to) => {
+                    self.nodes.get_mut(&from).unwrap().peers.get_mut(&to).unwrap().endpoint =
+                        Some(on_lan(to));
+                    self.route_inner(
+                        from,
+                        Inner { from, to, passed: vec![from], datagram: None },
+                        Route::Direct,
+                    );
+                }
                 Event::Poll(id) => self.poll(id),
                 Event::Timeout(id) => {
                     let now = self.time();
@@ -316,11 +327,7 @@ impl Net {
                     self.nodes.get_mut(&id).unwrap().peers.get_mut(&peer).unwrap().endpoint = Some(endpoint);
                 }
                 Action::Prefer { .. } if self.is_lan_blocked => {}
-                Action::Prefer { node, endpoint, .. } => {
-                    self.nodes.get_mut(&id).unwrap().peers.get_mut(&node).unwrap().endpoint = Some(endpoint);
-                    let echo = Inner { from: id, to: node, passed: vec![id], datagram: None };
-                    self.route_inner(id, echo, Route::Direct);
-                }
+                Action::Prefer { node, .. } => self.after(2 * MS, Event::Trial(id, node)),
                 Action::Reset(peer, endpoint) => {
                     let wg = self.nodes.get_mut(&id).unwrap().peers.get_mut(&peer).unwrap();
                     let endpoint = endpoint.or(wg.endpoint);
