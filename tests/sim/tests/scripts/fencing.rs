@@ -85,6 +85,19 @@ fn nothing_moves_to_a_node_whose_power_off_is_under_way() {
 }
 
 #[test]
+fn a_service_that_has_not_started_names_the_power_off_that_holds_up_its_move() {
+    Script::nodes(3).leased().app_on(3).fencing(LATE).run(|s| {
+        return_after_the_order(s);
+        s.hang_systemd(2, secs(6));
+        s.move_to(2, "app");
+        s.until(|s| s.core(2, |it| it.held().contains("app")));
+        s.move_to(1, "app");
+        s.within(secs(1), |s| s.waits_for(1, WaitCause::Fencing));
+        s.power_off(&[1]);
+    });
+}
+
+#[test]
 fn a_node_that_goes_off_after_its_order_has_timed_out_is_replaced_despite_the_minimum_delay() {
     Script::nodes(3).leased().vip_on(1).fencing(LATE).run(|s| {
         return_after_the_order(s);

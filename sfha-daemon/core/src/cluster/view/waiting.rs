@@ -6,6 +6,7 @@ use sfha_proto::status::{ClusterStatus, LongerWait, ResourceProblem, WaitCause, 
 
 use super::View;
 use crate::agreement::ledger::Slot;
+use crate::cluster::grants::fencing::awaits_power_off;
 use crate::cluster::grants::takeover::free::{Basis, Gate};
 use crate::cluster::local::holding::start::Blocked;
 use crate::ids::NodeId;
@@ -32,7 +33,9 @@ impl View<'_> {
         }
         match self.ledger.slots.get(name)? {
             Slot::Lost { node } => Some(self.wait_for_lost_node(name, *node)),
-            Slot::Held { node, active: false, .. } => self.wait_for_start(name, *node),
+            Slot::Held { node, active: false, .. } => {
+                self.wait_for_start(name, *node).or_else(|| self.wait_for_target(name))
+            }
             Slot::Held { .. } | Slot::Free => None,
         }
     }
@@ -84,6 +87,12 @@ impl View<'_> {
             Blocked::Resting if self.ledger.problems.contains_key(name) => return None,
             Blocked::Resting => on(WaitCause::FailureExpiry, holder),
         })
+    }
+
+    /// A resource stays with its node, even before its start, while the node that it has to move to may lose its power.
+    fn wait_for_target(&self, name: &str) -> Option<Wait> {
+        let target = self.ledger.target(name).filter(|node| awaits_power_off(self.state, *node))?;
+        Some(wait_for(WaitCause::Fencing, Some(self.state.node_name(target))))
     }
 
     /// When a resource that waits may start; `None` if that does not depend on time.
