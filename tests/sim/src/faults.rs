@@ -150,6 +150,7 @@ impl World {
                 let on = self.rng.chance(500);
                 self.command(None, Command::SetMaintenance { on, until: None });
             }
+            Fault::KeepAtHome => self.keep_at_home(),
             Fault::OneResource => self.handle_one_resource(),
             Fault::KillUnit => self.kill_unit(),
             Fault::Lag => {
@@ -236,6 +237,16 @@ impl World {
             }
         };
         self.command(Some(node), command);
+    }
+
+    fn keep_at_home(&mut self) {
+        let Some(node) = self.some_node(runs) else { return };
+        let Some(state) = self.daemon(node).map(|it| it.core.state()) else { return };
+        let (revision, mut configured) = (state.revision, Box::new(state.configured()));
+        let only = if self.rng.chance(800) { vec!["node1".into(), "node2".into()] } else { Vec::new() };
+        configured.vips.values_mut().for_each(|vip| vip.only.clone_from(&only));
+        configured.services.values_mut().for_each(|service| service.only.clone_from(&only));
+        self.command(Some(node), Command::Configure { revision, configured });
     }
 
     /// Not node 1, which holds the register. Only with `two_node` may one of two nodes continue alone.

@@ -53,6 +53,8 @@ pub enum Fault {
     Move,
     /// Maintenance is turned on, and off again.
     Maintenance,
+    /// An operator keeps all resources on the first two nodes, or sometimes allows them everywhere again.
+    KeepAtHome,
     /// An operator stops, starts or restarts a service, keeps it off a node, or has one resource left alone.
     OneResource,
     /// A node's disk is full for a while: writes fail.

@@ -138,6 +138,24 @@ fn a_node_that_may_hold_nothing_is_fenced_once_a_resource_waits_for_that() {
     });
 }
 
+#[test]
+fn a_home_without_its_line_needs_no_fencing_of_a_node_that_may_hold_nothing() {
+    Script::nodes(3).leased().vip_on(1).fencing(LATE).run(|s| {
+        keep_from_node_3(s);
+        s.isolate(&[3]);
+        s.cut_fencing_devices(secs(60));
+        s.wait(secs(15));
+        s.crash_corosync(2);
+        s.throughout(secs(2), |s| s.holds(1, "vip"));
+        s.start_corosync(2);
+        s.throughout(secs(10), |s| s.holds(1, "vip"));
+        s.power_off(&[1, 2]);
+        s.power_on(1);
+        s.power_on(2);
+        s.within(secs(15), |s| s.is_served("vip"));
+    });
+}
+
 /// Node 1 and its device are behind the line of the others.
 #[test]
 fn a_node_that_returns_with_the_line_to_its_device_is_not_powered_off() {

@@ -46,6 +46,35 @@ fn nothing_is_taken_too_early_when_fencing_waits_only_for_nodes_that_may_return(
     summary.no_overlap().includes(|runs| runs.fenced > 0);
 }
 
+/// A node that may hold nothing is left running. The settings change beside the faults, so it may have held something.
+#[test]
+fn nothing_is_taken_from_a_node_that_is_left_running() {
+    const FAULTS: &[(Fault, u64)] = &[
+        (Fault::KeepAtHome, 8),
+        (Fault::Isolate, 2),
+        (Fault::Heal, 1),
+        (Fault::PowerCut, 1),
+        (Fault::Freeze, 1),
+        (Fault::CorosyncCrash, 1),
+        (Fault::Move, 8),
+    ];
+    let scenario = Scenario {
+        services: (0, 1),
+        duration: 60_000_000,
+        fencing: Some(Fencing::with(Drivers::Good)),
+        ..Scenario::strict((3, 5), FAULTS)
+    };
+    sfha_sim::check_at_least(
+        30,
+        "nothing_is_taken_from_a_node_that_is_left_running",
+        5_900_000,
+        200,
+        &scenario,
+    )
+    .no_overlap()
+    .includes(|runs| runs.fenced > 0);
+}
+
 /// The device accepts an order at once and acts seconds later, when the node may be a member again.
 #[test]
 fn a_node_takes_nothing_before_a_late_device_has_acted() {

@@ -1,4 +1,5 @@
-//! Without fencing: records that a missing node holds nothing, once every wait for it is over.
+//! Records that a missing node holds nothing, once every wait for it is over. With fencing, this only concerns a node
+//! that is left running because it may hold no resource.
 //!
 //! The record is the one that fencing keeps for a node that stopped in order. It outlasts a restart of all other nodes,
 //! which then need not wait again. A node that returns takes nothing until most disks have dropped the record.
@@ -29,7 +30,7 @@ impl Grants {
 
     /// The next node to record, and when. Without leases, VIPs alone wait too briefly to need it.
     fn next_absence(&self, cx: &GroupContext<'_>, proposals: &Proposals) -> Option<(NodeId, Time)> {
-        if cx.membership.rounds.members().len() >= cx.state.nodes.len() || cx.state.stonith.enabled {
+        if cx.membership.rounds.members().len() >= cx.state.nodes.len() {
             return None;
         }
         let is_fencing = |command: &Command| matches!(command, Command::Fencing { .. });
@@ -43,7 +44,11 @@ impl Grants {
         let fencing = &cx.state.fencing;
         let is_unrecorded =
             |node: &NodeId| !fencing.excused.contains(node) && !fencing.records.contains_key(node);
-        let node = cx.membership.missing_nodes(cx).into_iter().find(is_unrecorded)?;
+        let missing = match cx.state.stonith.enabled {
+            true => self.bystanders(cx),
+            false => cx.membership.missing_nodes(cx),
+        };
+        let node = missing.into_iter().find(is_unrecorded)?;
         if self.ledger.slots.values().any(|slot| matches!(slot, Slot::Lost { .. })) {
             return None;
         }
@@ -52,6 +57,10 @@ impl Grants {
             cx.membership.lease.is_in_use() && !cx.membership.rounds.lacks(node, Feature::CautiousReturn);
         let longest = longest.or(is_worth_it.then_some(Duration::ZERO))?;
         let lease_end = self.last_lease_end(cx).ok()?.unwrap_or_default();
+        // With fencing, no wait covers a node that returns without asking for its record.
+        if cx.state.stonith.enabled && !is_worth_it {
+            return None;
+        }
         Some((node, self.takeovers.nothing_runs_elsewhere_from(cx)?.max(lease_end) + longest))
     }
 

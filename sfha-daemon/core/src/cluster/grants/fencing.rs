@@ -312,7 +312,7 @@ impl Grants {
     }
 
     /// The missing nodes that `only` keeps from all resources, unless a resource is lost: one of them may still have it.
-    fn bystanders(&self, cx: &GroupContext<'_>) -> BTreeSet<NodeId> {
+    pub(super) fn bystanders(&self, cx: &GroupContext<'_>) -> BTreeSet<NodeId> {
         let names = || cx.state.vips.keys().chain(cx.state.services.keys());
         if !cx.state.stonith.enabled || names().next().is_none() {
             return BTreeSet::new();
