@@ -88,6 +88,8 @@ pub enum Feature {
     CautiousReturn,
     /// It tells another daemon its endpoint on the LAN, for a node that joins.
     LanEndpoints,
+    /// A fencing that ends before any order does not count towards the limits.
+    UnorderedFencings,
 }
 
 impl Feature {
@@ -131,6 +133,7 @@ impl Feature {
             | Self::Operations
             | Self::GrowingVolumes
             | Self::LanEndpoints
+            | Self::UnorderedFencings
             | Self::NamedEndpoints
             | Self::CautiousReturn => Release::V0_5,
         }

@@ -40,6 +40,7 @@ pub mod summary;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
+use sfha_proto::compat::Release;
 use sfha_proto::{ErrorCode, Failure};
 
 use crate::ids::NodeId;
@@ -82,6 +83,8 @@ pub(crate) struct GroupReport {
     pub(crate) unheard: BTreeSet<NodeId>,
     /// Nodes that may hold no resource, and for which none waits.
     bystanders: BTreeSet<NodeId>,
+    /// The oldest release among the members.
+    oldest: Release,
     /// Where leases are in use: their ends on missing nodes; `None` if no majority has closed that node.
     lease_ends: BTreeMap<NodeId, Option<Time>>,
 }
@@ -204,6 +207,10 @@ impl Fencing {
     /// Returns whether they have changed. They count from the next event on.
     pub(crate) fn set_lease_ends(&mut self, ends: BTreeMap<NodeId, Option<Time>>) -> bool {
         std::mem::replace(&mut self.group.lease_ends, ends) != self.group.lease_ends
+    }
+
+    pub(crate) fn set_oldest(&mut self, release: Release) {
+        self.group.oldest = release;
     }
 
     /// As [`Self::set_lease_ends`].
@@ -369,6 +376,13 @@ impl Fencing {
         match after {
             Some((_, Phase::Fencing(_))) if matches!(before, Some((_, Phase::Delayed))) => {
                 self.begun.push((node, now));
+            }
+            None if before.is_some()
+                && matches!(command, FencingCommand::Clear { is_unordered: true, .. }) =>
+            {
+                if let Some(last) = self.begun.iter().rposition(|(of, _)| *of == node) {
+                    self.begun.remove(last);
+                }
             }
             Some((episode, Phase::Fenced(_))) if member => {
                 self.outdated.insert(node, episode);

@@ -339,7 +339,7 @@ fn a_node_that_returns_with_the_line_to_its_device_stays_on() {
     let watched = Watched::new("own-line", 3);
     let (cluster, lab) = (&watched.cluster, watched.cluster.lab());
     let plant = Plant::build(cluster);
-    let eager = json!({"delay_ms": 300, "min_delay_between_fence_ms": 0, "max_fences_per_5min": 64});
+    let eager = json!({"delay_ms": 300, "min_delay_between_fence_ms": 60_000, "max_fences_per_5min": 2});
     plant.configure(cluster, eager);
     plant.fake.fault("/", FaultKind::Slow(Duration::from_secs(1)), None);
     for round in 0..u64::try_from(rounds("SFHA_BREAK_ROUNDS", 3)).unwrap() {
@@ -357,6 +357,7 @@ fn a_node_that_returns_with_the_line_to_its_device_stays_on() {
     }
     let history: FencingHistory = cluster.ask(0, &["stonith", "history"]).unwrap();
     assert!(history.entries.iter().any(|it| it.what == FencingHappened::Begun), "{history:#?}");
+    assert!(history.entries.iter().all(|it| it.what != FencingHappened::Held), "{history:#?}");
     watched.finish();
 }
 

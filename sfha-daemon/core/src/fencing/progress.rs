@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use sfha_proto::ErrorCode;
+use sfha_proto::compat::Feature;
 
 use super::{
     CALL_GRACE, Fencing, FencingAction, LISTENING_TIME, Outcome, Power, PowerCall, RunId, STORM_WINDOW,
@@ -71,9 +72,21 @@ impl Fencing {
     /// Ends the fencing of a member, once no device is expected to power it off any more.
     fn clear_member(&mut self, node: NodeId, record: &Record, now: Time) {
         match self.order_timeout(node, record).filter(|over| now < *over) {
-            None => self.propose(FencingCommand::Clear { node, at: self.wall(now) }),
+            None => self.clear_record(node, record, now),
             over => self.wake_at(over, "an order to power a member off times out"),
         }
+    }
+
+    /// Only the member that has begun a fencing knows that none of its orders has left.
+    fn clear_record(&mut self, node: NodeId, record: &Record, now: Time) {
+        let begun = self.begun.iter().rfind(|(of, _)| *of == node).map(|(_, at)| *at);
+        let is_own =
+            self.acting.get(&node) == Some(&self.me) && !self.orders.is_inherited(node, record.episode);
+        let is_unordered = record.phase.is_under_way()
+            && is_own
+            && self.orders.latest(node) < begun
+            && self.group.oldest.has(Feature::UnorderedFencings);
+        self.propose(FencingCommand::Clear { node, at: self.wall(now), is_unordered });
     }
 
     /// When the last order that a device may have accepted in this fencing times out.
@@ -97,7 +110,7 @@ impl Fencing {
         let here: Vec<NodeId> = state.excused.intersection(&self.group.members).copied().collect();
         for node in here {
             if self.acts_on(node) && !self.proposed.contains_key(&node) {
-                self.propose(FencingCommand::Clear { node, at: self.wall(now) });
+                self.propose(FencingCommand::Clear { node, at: self.wall(now), is_unordered: false });
             }
         }
     }
@@ -180,7 +193,7 @@ impl Fencing {
         if excused && (self.group.members.contains(&node) || !self.is_excused(state, node)) {
             // Every member that knows it proposes this: a new leader may not know it.
             if acts || !self.is_excused(state, node) {
-                self.propose(FencingCommand::Clear { node, at: self.wall(now) });
+                self.propose(FencingCommand::Clear { node, at: self.wall(now), is_unordered: false });
             }
             return;
         }

@@ -46,6 +46,9 @@ pub enum FencingCommand {
     Clear {
         node: NodeId,
         at: i64,
+        /// Its fencing had begun, but no order has left. That fencing does not count towards the limits.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        is_unordered: bool,
     },
     /// A node that holds nothing: it left in an orderly way, or it is new. Its absence is no reason to fence it.
     Excuse {
@@ -173,7 +176,7 @@ impl FencingState {
                 self.remember(Entry { actor: Some(*to), ..entry.of(tried.as_ref()) });
                 Ok(())
             }
-            FencingCommand::Clear { node, at } => self.clear(*node, *at),
+            FencingCommand::Clear { node, at, is_unordered } => self.clear(*node, *at, *is_unordered),
             FencingCommand::Excuse { node } => {
                 // A node that is about to be fenced did not leave in an orderly way.
                 if self.records.contains_key(node) || !self.excused.insert(*node) {
@@ -310,12 +313,15 @@ impl FencingState {
         Ok(())
     }
 
-    fn clear(&mut self, node: NodeId, at: i64) -> Result<(), Failure> {
+    fn clear(&mut self, node: NodeId, at: i64, is_unordered: bool) -> Result<(), Failure> {
         let entry = self.entry(node, Happened::Returned, at);
         let excused = self.excused.remove(&node);
         let record = self.records.remove(&node).is_some();
         if record {
             self.remember(entry);
+            if is_unordered && let Some(last) = self.begun.iter().rposition(|begun| begun.node == node) {
+                self.begun.remove(last);
+            }
         }
         if record || excused { Ok(()) } else { Err(outdated()) }
     }

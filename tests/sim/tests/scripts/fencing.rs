@@ -174,6 +174,24 @@ fn a_node_that_returns_with_the_line_to_its_device_is_not_powered_off() {
 }
 
 #[test]
+fn breaks_of_the_line_to_the_device_use_up_no_limit() {
+    let fencing = Fencing { limit: 1, min_delay_ms: 60_000, ..Fencing::with(Drivers::Good) };
+    Script::nodes(3).leased().vip_on(1).fencing(fencing).run(|s| {
+        for _ in 0..2 {
+            s.isolate(&[1]);
+            s.cut_fencing_devices(secs(8));
+            s.wait(secs(8));
+            s.heal();
+            s.wait(secs(8));
+        }
+        s.move_to(1, "vip");
+        s.until(|s| s.holds(1, "vip"));
+        s.power_off(&[1]);
+        s.within(secs(8), |s| s.holds(2, "vip"));
+    });
+}
+
+#[test]
 fn a_dead_node_is_fenced_once_the_line_to_its_device_has_been_back_for_a_while() {
     let fencing = Fencing { delay_ms: None, ..Fencing::with(Drivers::Good) };
     for time in [secs(4), secs(7), secs(20)] {

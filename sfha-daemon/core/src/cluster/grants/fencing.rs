@@ -281,6 +281,7 @@ impl Grants {
     }
 
     pub(crate) fn report_to_fencing(&mut self, cx: &GroupContext<'_>, proposals: &Proposals, now: Time) {
+        self.fencing.coordinator.set_oldest(self.ledger.oldest);
         let known = &self.fencing.coordinator.group().nodes;
         let nodes = &cx.state.nodes;
         if known.len() != nodes.len() || !nodes.iter().all(|(id, node)| known.get(id) == Some(&node.name)) {

@@ -90,13 +90,16 @@ fn each_command_in_each_phase() {
         let hand_over = |episode| FencingCommand::HandOver { node: 3, episode, to: 2, at: 5 };
         assert_eq!(accepts(&hand_over(7)), busy || matches!(phase, Phase::Failed { .. }), "{name}");
         assert!(!accepts(&hand_over(6)), "{name}");
-        assert!(accepts(&FencingCommand::Clear { node: 3, at: 5 }), "{name}");
+        assert!(accepts(&FencingCommand::Clear { node: 3, at: 5, is_unordered: false }), "{name}");
         assert!(!accepts(&FencingCommand::Excuse { node: 3 }), "{name}");
         assert!(!accepts(&stale), "{name}");
         assert!(accepts(&FencingCommand::Forget { node: 3 }), "{name}");
     }
     let mut empty = FencingState::default();
-    assert!(empty.apply(&stale).is_err() && empty.apply(&FencingCommand::Clear { node: 3, at: 5 }).is_err());
+    assert!(
+        empty.apply(&stale).is_err()
+            && empty.apply(&FencingCommand::Clear { node: 3, at: 5, is_unordered: false }).is_err()
+    );
     assert!(empty.apply(&FencingCommand::Excuse { node: 3 }).is_ok());
     assert!(empty.apply(&suspect(Cause::Unseen)).is_err(), "who left in order is not suspected");
     assert!(empty.apply(&confirm).is_err());
@@ -110,7 +113,7 @@ fn the_history_is_bounded_and_the_state_survives_json() {
     for at in 0..500 {
         state.apply(&FencingCommand::Suspect { node: 3, cause: Cause::Lost, at }).unwrap();
         state.apply(&FencingCommand::Confirm { node: 3, by: "root".into(), why: None, at }).unwrap();
-        state.apply(&FencingCommand::Clear { node: 3, at }).unwrap();
+        state.apply(&FencingCommand::Clear { node: 3, at, is_unordered: false }).unwrap();
     }
     assert_eq!(state.history.len(), MAX_HISTORY);
     assert_eq!(state.history.back().unwrap().at, 499);

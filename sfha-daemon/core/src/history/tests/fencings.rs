@@ -88,7 +88,7 @@ fn every_step_of_a_fencing_is_reported_once_and_not_as_a_configuration_change() 
     assert_eq!((kinds(&on), on[0].detail.as_deref()), (vec![EventKind::UnfenceBegun], Some("bob")));
     let done = fencings.apply(FencingCommand::SwitchedOn { node: 2, error: None, at: 0 });
     assert_eq!(kinds(&done), [EventKind::UnfenceDone]);
-    assert_eq!(fencings.apply(FencingCommand::Clear { node: 2, at: 0 }), []);
+    assert_eq!(fencings.apply(FencingCommand::Clear { node: 2, at: 0, is_unordered: false }), []);
     // Other changes are still reported.
     assert_eq!(
         kinds(&fencings.scene.after(1, &[("/state/version", json!(900))])),
