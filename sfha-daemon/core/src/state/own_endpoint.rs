@@ -24,9 +24,11 @@ impl ClusterState {
         }
         // With `routes: [default]`, a holder sends from its VIP.
         let is_vip = |ip: &IpAddr| self.vips_with(*ip).next().is_some();
+        let is_heard_by_all = heard.len() + 1 >= self.nodes.len();
         let heard = || heard.iter().copied().filter(|ip| ip.is_ipv4() == known.is_ipv4() && !is_vip(ip));
-        // A neighbour on the LAN cannot tell that a public address has changed.
-        let needs_public = !is_private(known.ip()) || heard().any(|ip| !is_private(ip));
+        // A neighbour on the LAN cannot tell that a public address has changed. Behind two routers, that address is a
+        // private one, too, and the node that is silent may be the only one to use it.
+        let needs_public = !is_heard_by_all || !is_private(known.ip()) || heard().any(|ip| !is_private(ip));
         let new: BTreeSet<IpAddr> = heard().filter(|ip| !(needs_public && is_private(*ip))).collect();
         new.first().filter(|_| new.len() == 1).map(|ip| SocketAddr::new(*ip, known.port()))
     }
@@ -52,8 +54,10 @@ mod tests {
         for (known, heard, wanted) in [
             ("192.0.2.1:7", "192.0.2.2 192.0.2.2", Some("192.0.2.2:7")),
             ("192.0.2.1:7", "192.168.1.2 192.0.2.2", Some("192.0.2.2:7")),
-            ("10.0.0.1:7", "10.0.0.2", Some("10.0.0.2:7")),
-            ("192.0.2.1:7", "192.168.1.2", None),
+            ("10.0.0.1:7", "10.0.0.2 10.0.0.2", Some("10.0.0.2:7")),
+            ("10.0.0.1:7", "192.168.1.2", None),
+            ("192.0.2.1:7", "192.0.2.2", Some("192.0.2.2:7")),
+            ("192.0.2.1:7", "192.168.1.2 192.168.1.2", None),
             ("192.0.2.1:7", "192.0.2.2 192.0.2.3", None),
             ("192.0.2.1:7", "192.0.2.2 192.0.2.1", None),
             ("192.0.2.1:7", "2001:db8::1", None),
@@ -64,6 +68,9 @@ mod tests {
         ] {
             let node = Node { endpoint: Some(known.to_owned()), ..Node::new("n1", [10, 100, 0, 1].into()) };
             let mut state = ClusterState::new("prod", "lan", None, node);
+            state.nodes.extend(
+                [2_u8, 3].map(|id| (id.into(), Node::new(&format!("n{id}"), [10, 100, 0, id].into()))),
+            );
             let address = "192.0.2.100/24".parse().unwrap();
             state.apply(&Command::AddVip { name: "web".to_owned(), address, interface: None }).unwrap();
             let ips: Vec<IpAddr> = heard.split_whitespace().map(|ip| ip.parse().unwrap()).collect();
