@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use sfha_core::NodeId;
 use sfha_core::config::fencing_settings::FencingSettings;
+use sfha_proto::ErrorCode;
 use sfha_proto::fencing::{FencingAlert, FencingPower, FencingTest};
 use tokio::sync::watch;
 use tracing::{info, warn};
@@ -21,6 +22,10 @@ const FIRST_TEST_DELAY: Duration = Duration::from_secs(2);
 /// Time between a test in which a device reported a running node as off, and the next one. The cluster notices a node
 /// that was just lost within this time.
 const RETEST_DELAY: Duration = Duration::from_secs(15);
+
+/// Time until the next test if a device was not reached, as after a boot without the line. A refused login is not repeated
+/// that often: it could lock the account.
+const UNREACHED_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Tests all devices of these nodes, and whether they report running nodes as off.
 pub async fn test(core: &CoreHandle, settings: &FencingSettings, nodes: &[String]) -> Vec<FencingTest> {
@@ -88,7 +93,8 @@ pub async fn keep_testing(
                 info!("fencing tests succeed again");
             }
             alerts.send_if_modified(|alerts| std::mem::replace(alerts, found.clone()) != found);
-            let interval = Duration::from_secs(settings.test_interval_s);
+            let errors = found.iter().map(|alert| alert.error.code);
+            let interval = next_test(Duration::from_secs(settings.test_interval_s), &Vec::from_iter(errors));
             match tokio::time::timeout(interval, state.wait_for(changed)).await {
                 Err(_) => {}
                 Ok(Ok(_)) => break,
@@ -98,8 +104,35 @@ pub async fn keep_testing(
     }
 }
 
+fn next_test(interval: Duration, errors: &[ErrorCode]) -> Duration {
+    let is_unreached = |code: &ErrorCode| matches!(code, ErrorCode::FenceUnreachable | ErrorCode::TimedOut);
+    if !errors.is_empty() && errors.iter().all(is_unreached) {
+        interval.min(UNREACHED_INTERVAL)
+    } else {
+        interval
+    }
+}
+
 /// The names of all nodes but this one.
 pub fn others(core: &CoreHandle, me: NodeId) -> Vec<String> {
     let state = core.state();
     state.nodes.iter().filter(|(id, _)| **id != me).map(|(_, node)| node.name.clone()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_device_that_was_not_reached_is_tested_again_soon() {
+        use ErrorCode::{FenceDenied, FenceUnreachable, TimedOut};
+        for (interval, errors, expected) in [
+            (3600, &[][..], 3600),
+            (3600, &[FenceUnreachable, TimedOut], 30),
+            (3600, &[FenceUnreachable, FenceDenied], 3600),
+            (5, &[FenceUnreachable], 5),
+        ] {
+            assert_eq!(next_test(Duration::from_secs(interval), errors).as_secs(), expected, "{errors:?}");
+        }
+    }
 }
