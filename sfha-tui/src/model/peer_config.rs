@@ -43,9 +43,12 @@ pub fn free_address(mesh: &MeshStatus, status: &ClusterStatus) -> Option<IpAddr>
 /// address of this machine, for a node whose endpoint the cluster does not know.
 pub fn text(mesh: &MeshStatus, ip: &str, keys: Option<&Keys>, here: Option<IpAddr>) -> Secret<String> {
     let nodes = || mesh.peers.iter().filter(|peer| peer.member);
-    let heard = nodes().find_map(|peer| peer.heard_at.clone());
+    let heard = || nodes().filter_map(|peer| peer.heard_at.as_ref());
+    let ip_of = |endpoint: &String| endpoint.parse::<SocketAddr>().ok().map(|it| it.ip());
+    // A router on the way may have changed the port for one node alone.
+    let confirmed = mesh.endpoint.as_ref().filter(|stored| heard().any(|at| ip_of(at) == ip_of(stored)));
     // No node hears this one while it is alone or relayed.
-    let known = heard.or_else(|| mesh.endpoint.clone());
+    let known = confirmed.or(heard().next()).or(mesh.endpoint.as_ref()).cloned();
     let endpoint = known.or_else(|| Some(SocketAddr::new(here?, mesh.port).to_string()));
     let network = mesh.address.parse().map(|own: IpNet| own.trunc().to_string()).unwrap_or_default();
     let own = (&mesh.public_key, network.as_str(), endpoint.as_ref());
@@ -128,11 +131,15 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_no_peer_hears_gives_its_stored_endpoint() {
+    fn a_node_gives_its_stored_endpoint_unless_it_is_heard_at_another_address() {
         let mut mesh = fixture("healthy").mesh_detail.unwrap();
-        mesh.endpoint = Some("vpn.example.org:51820".into());
-        for (heard, expected) in [(None, "vpn.example.org:51820"), (Some("192.0.2.7:4000"), "192.0.2.7:4000")]
-        {
+        for (stored, heard, expected) in [
+            ("vpn.example.org:51820", None, "vpn.example.org:51820"),
+            ("vpn.example.org:51820", Some("192.0.2.7:4000"), "192.0.2.7:4000"),
+            ("192.168.1.2:51820", Some("192.0.2.7:4000"), "192.0.2.7:4000"),
+            ("192.0.2.7:51820", Some("192.0.2.7:4000"), "192.0.2.7:51820"),
+        ] {
+            mesh.endpoint = Some(stored.into());
             mesh.peers.iter_mut().for_each(|peer| peer.heard_at = heard.map(String::from));
             let config = text(&mesh, "10.100.0.254", None, "192.168.1.2".parse().ok());
             assert_eq!(config.reveal().lines().find_map(|it| it.strip_prefix("Endpoint=")), Some(expected));
