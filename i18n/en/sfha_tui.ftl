@@ -3023,7 +3023,7 @@ doctor-ports-answer = Packets reach all ports of { $count ->
        *[other] { $count } other nodes.
     }
 doctor-port-silent = { $node } is running, but does not answer on port { $port } ({ $protocol }).
-    .why = A firewall may drop these packets, there or on the way.
+    .why = A firewall may drop these packets, there or on the way, or the program on that port may hang.
     .next = On { $node }: sfha doctor
 doctor-address-gone = This node no longer has the address { $value }.
     .why = The other nodes only reach it there.

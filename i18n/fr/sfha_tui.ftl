@@ -3037,7 +3037,7 @@ doctor-ports-answer = Les paquets atteignent tous les ports de { $count ->
        *[other] { $count } autres nœuds.
     }
 doctor-port-silent = { $node } est en marche, mais ne répond pas sur le port { $port } ({ $protocol }).
-    .why = Un pare-feu bloque peut-être ces paquets, sur ce nœud ou en chemin.
+    .why = Un pare-feu bloque peut-être ces paquets, sur ce nœud ou en chemin, à moins que le programme qui écoute sur ce port soit figé.
     .next = Sur { $node } : sfha doctor
 doctor-address-gone = Ce nœud n’a plus l’adresse { $value }.
     .why = Les autres nœuds ne le joignent qu’à cette adresse.
