@@ -140,7 +140,7 @@ impl Router {
             "table ip port{port} {{
                chain prerouting {{
                  type nat hook prerouting priority dstnat;
-                 ip daddr {outside} udp dport {port} dnat to {inside}:51820
+                 ip daddr {outside} fib daddr type local udp dport {port} dnat to {inside}:51820
                }}
                chain postrouting {{
                  type nat hook postrouting priority srcnat;
@@ -198,10 +198,12 @@ impl Router {
         self.reconnect(false)
     }
 
-    /// Takes its usual public address or its other one. Removing an address drops its masqueraded connections.
+    /// Takes its usual public address or its other one, and forgets all connections. Linux by itself would keep those of
+    /// forwarded ports, and go on sending them from the old address.
     pub(crate) fn reconnect(&self, is_other: bool) -> Result<()> {
         let configure = address::configure(FIRST_HOST + self.number() + u8::from(is_other) * OTHER_HOST);
-        netns::ip(&self.netns(), &format!("addr flush dev eth0 scope global\n{configure}"))
+        netns::ip(&self.netns(), &format!("addr flush dev eth0 scope global\n{configure}"))?;
+        netns::forget_connections(&self.netns())
     }
 
     pub(crate) fn set_plugged(&self, plugged: bool) -> Result<()> {

@@ -54,6 +54,11 @@ pub(crate) fn nft(name: &str, script: &str) -> Result<()> {
     run_with_input("nsenter", &[&net, "nft", "-f", "-"], script).with_context(|| script.to_owned()).map(drop)
 }
 
+pub(crate) fn forget_connections(name: &str) -> Result<()> {
+    let net = format!("--net={}", path(name).display());
+    run_with_input("nsenter", &[&net, "conntrack", "--flush"], "").map(drop)
+}
+
 /// Takes a link up or down, in well under a millisecond, so that a fault has a precise time.
 pub(crate) fn set_link(name: &str, link: &str, up: bool) -> Result<()> {
     let link = link.to_owned();
