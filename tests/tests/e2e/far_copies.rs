@@ -4,8 +4,8 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 use sfha_proto::readiness::Obstacle;
-use sfha_tests::cluster::{Cluster, MAX_WAIT};
-use sfha_tests::database::{self, DATA, UNIT, sql, wait_in_sync, wait_service};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, VIP};
+use sfha_tests::database::{self, DATA, UNIT, Writer, sql, wait_in_sync, wait_service};
 use sfha_tests::lab::{LabOptions, Lane, Line, Node, wait_until};
 
 use crate::common::{rounds, vip};
@@ -76,11 +76,20 @@ fn transfer(cluster: &Cluster, what: &str, start: impl FnOnce()) {
     assert_eq!(wait_in_sync(cluster, &cluster.all()).unwrap(), 0);
 }
 
+fn narrow_line() -> Line {
+    let up = "delay=10ms,kbit=10000,queue=1s".parse().unwrap();
+    Line { up, down: Lane::delayed(Duration::from_millis(10)) }
+}
+
+fn import(node: &Node, table: &str, megabytes: usize) -> anyhow::Result<()> {
+    let rows = 1000 * megabytes;
+    sql(node, &format!("create table {table} as select repeat('x', 1000) from generate_series(1, {rows})"))
+        .map(drop)
+}
+
 #[test]
 fn an_import_behind_a_narrow_line_moves_nothing() {
-    let up = "delay=10ms,kbit=10000,queue=1s".parse().unwrap();
-    let line = Line { up, down: Lane::delayed(Duration::from_millis(10)) };
-    let cluster = installed(LabOptions::unique("import").site(&[0], line));
+    let cluster = installed(LabOptions::unique("import").site(&[0], narrow_line()));
     on_all(&cluster, default_to_cubic);
     let primary = cluster.node(0);
     // It would send the imported pages a second time.
@@ -93,11 +102,39 @@ fn an_import_behind_a_narrow_line_moves_nothing() {
         cluster.node(2).sh(&format!("mv {DATA} {DATA}.gone; systemctl kill -s KILL {UNIT}")).unwrap();
         wait_service(&cluster, 0, "the loss of the copy", |it| !it.is_in_sync("node3")).unwrap();
     });
-    transfer(&cluster, "the import", || {
-        let rows = 1000 * rounds("SFHA_IMPORT_MB", 100);
-        let import =
-            format!("create table import as select repeat('x', 1000) from generate_series(1, {rows})");
-        sql(primary, &import).unwrap();
-    });
+    transfer(&cluster, "the import", || import(primary, "import", rounds("SFHA_IMPORT_MB", 100)).unwrap());
     assert_eq!((watcher.holders(), watcher.report().holdings.len(), started()), (vec![0], 1, before));
+}
+
+/// TCP keeps the window of the wide line, and that window fills the queue of the narrow one.
+#[test]
+fn a_line_that_narrows_moves_nothing_with_wan_and_loses_no_write_with_lan() {
+    let wide = Line::round_trip(Duration::from_millis(20));
+    let cluster = installed(LabOptions::unique("narrows").site(&[0], wide));
+    on_all(&cluster, default_to_cubic);
+    let primary = cluster.node(0);
+    sql(primary, "alter system set autovacuum = off").unwrap();
+    database::replicate(&cluster, "").unwrap();
+    let writer = Writer::start(cluster.lab(), &[VIP.parse().unwrap()]).unwrap();
+    let narrow_with = |profile: &str| {
+        cluster.lab().set_line(0, wide).unwrap();
+        primary.sh(&format!("sfha profile {profile}")).unwrap();
+        transfer(&cluster, "the wide line", || import(primary, profile, 30).unwrap());
+        cluster.lab().set_line(0, narrow_line()).unwrap();
+    };
+    narrow_with("wan");
+    transfer(&cluster, "the narrowed line", || import(primary, "first", 10).unwrap());
+
+    narrow_with("lan");
+    let since = Instant::now();
+    // The import fails if the primary is taken for lost.
+    println!("with lan: {:?}", import(primary, "second", 10));
+    writer.wait_written().unwrap();
+    if wait_in_sync(&cluster, &cluster.all()).unwrap() != 0 {
+        primary.sh("sfha failover db --to node1 -y").unwrap();
+        wait_in_sync(&cluster, &cluster.all()).unwrap();
+    }
+    println!("writes stopped for {:?}", writer.longest_silence(since));
+    transfer(&cluster, "the same line again", || import(primary, "third", 10).unwrap());
+    writer.check(primary).unwrap();
 }
