@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::code::codes;
-use crate::status::{ClusterStatus, DeviceProblem, MissingVote, Phase};
+use crate::status::{ClusterStatus, DeviceProblem, HoldRule, MissingVote, Phase};
 use crate::tolerance;
 
 /// How safe a cluster is now, even if nothing is wrong.
@@ -110,12 +110,22 @@ impl ClusterStatus {
         Safety {
             site_loss_survived,
             critical_sites: critical_sites.unwrap_or_default(),
-            failures_survived: spare.map(|_| if is_suspended { 0 } else { by_paths.min(by_resources) }),
+            failures_survived: spare
+                .map(|_| if is_suspended { 0 } else { by_paths.min(by_resources).min(self.spare_daemons()) }),
             single_points: [relays, holders].concat(),
             fencing: self.fencing.enabled && !self.fencing.dry_run,
             third_voice: device.map_or(self.nodes.len() % 2 == 1, |device| device.votes == Some(true)),
             warnings: warnings.into_iter().filter(|(is, _)| *is).map(|(_, code)| code).collect(),
         }
+    }
+
+    /// With leases, a takeover needs the daemons of a majority. Corosync's vote alone makes it slow, and records no promotion.
+    fn spare_daemons(&self) -> u32 {
+        if !matches!(self.quorum.holds_by, Some(HoldRule::Lease | HoldRule::QuorumAndLease)) {
+            return u32::MAX;
+        }
+        let daemons: u32 = self.nodes.iter().map(|node| u32::from(node.online && node.daemon)).sum();
+        daemons.saturating_sub(self.quorum.needed.unwrap_or_default())
     }
 
     /// The votes that every online node has: those of the quorum device only count if all get them.
@@ -179,6 +189,17 @@ pub(crate) mod tests {
             let expected =
                 (Some(survived), third_voice, warnings.iter().map(|code| (*code).into()).collect());
             assert_eq!(found, expected, "{offline} of {nodes} nodes offline");
+        }
+    }
+
+    #[test]
+    fn with_leases_a_node_only_counts_once_its_daemon_is_back() {
+        for (nodes, needed, rule, survived) in
+            [(3, 2, HoldRule::Lease, 0), (5, 3, HoldRule::QuorumAndLease, 1), (3, 2, HoldRule::Quorum, 1)]
+        {
+            let mut status = cluster(nodes, 0, needed);
+            (status.nodes[2].daemon, status.quorum.holds_by) = (false, Some(rule));
+            assert_eq!(status.assess_safety().failures_survived, Some(survived), "{nodes} nodes");
         }
     }
 
