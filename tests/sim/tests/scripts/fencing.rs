@@ -173,6 +173,24 @@ fn a_node_that_returns_with_the_line_to_its_device_is_not_powered_off() {
     }
 }
 
+/// ARP and WireGuard try each path again at its own time.
+#[test]
+fn a_node_whose_paths_return_one_after_the_other_is_not_powered_off() {
+    Script::nodes(3).leased().vip_on(1).fencing(LATE).seeds(2).run(|s| {
+        for _ in 0..5 {
+            s.isolate(&[1]);
+            s.cut_fencing_devices(secs(15));
+            s.wait(secs(15));
+            s.heal();
+            s.break_paths(1, &[2]);
+            s.wait(ms(1500));
+            s.heal();
+            s.within(secs(6), |s| s.shows(1, |it| it.quorum.quorate));
+            s.throughout(secs(10), |s| !s.is_ordered_off(1));
+        }
+    });
+}
+
 #[test]
 fn breaks_of_the_line_to_the_device_use_up_no_limit() {
     let fencing = Fencing { limit: 1, min_delay_ms: 60_000, ..Fencing::with(Drivers::Good) };

@@ -178,6 +178,8 @@ impl Membership {
         }
         let probation = match (&self.stepping_out.eviction, self.stepping_out.probation) {
             (Some(eviction), _) => eviction.probation,
+            // The paths of a node do not return together after a break. A long probation would then get it powered off.
+            (None, _) if cx.state.stonith.gates() => FIRST_PROBATION,
             (None, Some((last, ended))) if now < ended + BACKOFF_RESET => (last * 2).min(MAX_PROBATION),
             (None, _) => FIRST_PROBATION,
         };
