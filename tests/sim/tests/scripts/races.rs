@@ -142,3 +142,18 @@ fn a_reload_for_one_removal_does_not_count_for_the_next() {
         s.until(|s| s.shows(2, |status| status.quorum.expected == Some(4)));
     });
 }
+
+/// The VIP waits for its database. The standby ends that wait, because the database then stays where it is.
+#[test]
+fn a_node_that_goes_into_standby_does_not_start_the_vip_that_it_was_just_handed() {
+    for delay in 0..12 {
+        let script = Script::nodes(3).leased().vip_on(2).db_on(2, sfha_sim::Commit::Asynchronous);
+        script.with(|db| db.with = vec!["vip".to_owned()]).seeds(8).run(|s| {
+            s.move_to(3, "vip");
+            s.wait(ms(delay));
+            s.command(3, Command::SetStandby { node: 3, standby: true });
+            s.wait(ms(500));
+            s.until(|s| s.holds(1, "vip") || s.holds(2, "vip"));
+        });
+    }
+}

@@ -161,9 +161,11 @@ impl Local {
         needs_proof
     }
 
-    /// The ledger gives it to this node, or is about to after a direct handover.
+    /// The ledger gives it to this node, or is about to after a direct handover. The node may have gone into standby since it
+    /// accepted that handover.
     fn is_granted(&self, cx: &GrantContext<'_>, name: &str) -> bool {
-        cx.ledger.is_held_by(name, cx.me) || self.handovers.is_early(name)
+        cx.ledger.is_held_by(name, cx.me)
+            || (self.handovers.is_early(name) && cx.grants.candidates(cx).contains(&cx.me))
     }
 
     fn start(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str, now: Time) {
