@@ -71,6 +71,8 @@ impl ClusterState {
         };
         let mut next = self.clone();
         match (next.apply(command), command) {
+            // It repeats all settings. A node that cannot read them may not refuse it like the others.
+            (Err(_), Command::Configure { .. }) => self.format_of_settings(),
             (Err(_), _) => own,
             (Ok(()), _) if next.adds_folders_to(self) => Feature::AddedFolders.format(),
             // Earlier versions refuse it.

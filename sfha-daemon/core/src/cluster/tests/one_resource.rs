@@ -103,6 +103,13 @@ fn a_vip_leaves_a_node_in_standby_although_its_service_is_in_maintenance() {
 }
 
 #[test]
+fn settings_that_change_nothing_are_not_sent_to_a_node_that_cannot_read_them() {
+    let state = lab(&["n1", "n3"]).nodes[&1].state().clone();
+    let same = Command::Configure { revision: state.revision, configured: Box::new(state.configured()) };
+    assert_eq!(state.format_for(&same), sfha_proto::compat::Feature::OneResource.format());
+}
+
+#[test]
 fn a_group_only_goes_to_the_nodes_that_all_its_resources_allow() {
     let mut lab = lab(&["n1", "n3"]);
     ask(&mut lab, Event::Move { request: 2, to: Some(2), names: ["a".to_owned()].into() });
