@@ -90,7 +90,10 @@ impl Image {
     /// A volume that grows by itself leaves a tenth of its host's disk free.
     pub fn max_size(&self) -> Result<u64> {
         let disk = statvfs(&self.file)?;
-        Ok(self.size()? + (room(&self.file).saturating_sub(disk.f_blocks * disk.f_frsize / 10) >> 30 << 30))
+        let (size, spare) =
+            (self.size()?, room(&self.file).saturating_sub(disk.f_blocks * disk.f_frsize / 10));
+        // The sum is rounded, so that a copy which has followed half of a growth can follow the rest.
+        Ok(size.max((size + spare) >> 30 << 30))
     }
 
     /// An image has this name while it is formatted, and while it only holds the precopy for a service that may never be added.

@@ -33,9 +33,10 @@ fn an_almost_full_volume_only_gives_up_the_snapshot_that_holds_a_deleted_file() 
 #[ignore = "needs root"]
 fn a_volume_grows_by_itself_as_far_as_its_smallest_host_allows() {
     let [first, second] = Unit::pair();
-    for (unit, size) in [(&first, "9G"), (&second, "4608M")] {
+    // A copy has such an odd size if it has read its primary's in the middle of a growth.
+    for (unit, size, megabytes) in [(&first, "9G", 2048), (&second, "4608M", 2560)] {
         unit.add_disk("xfs", size);
-        unit.megabytes.set(2048);
+        unit.megabytes.set(megabytes);
         unit.auto_grow.set(true);
     }
     first.import("true");
