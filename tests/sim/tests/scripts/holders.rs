@@ -224,13 +224,15 @@ fn a_holder_that_has_missed_the_return_of_a_node_keeps_nothing_by_its_record() {
         s.power_off(&[3]);
         s.wait(secs(30));
         s.delay(Delay::Rings);
+        // Otherwise the broken path could make the holder release, whatever the round decides.
+        s.lose_surveys();
         s.form_ring(&[1]);
         s.power_on(3);
         s.wait(secs(2));
         s.form_ring(&[2, 3]);
         s.until(|s| s.shows(2, |status| status.quorum.quorate));
         s.break_paths(1, &[3]);
-        s.wait(MAX_OUTSIDE + ms(400));
+        s.wait(MAX_OUTSIDE + ms(200));
         s.form_ring(&[1, 2]);
         s.within(ms(200), |s| !s.holds(1, "vip"));
         s.wait(secs(5));
