@@ -69,7 +69,7 @@ mod tests {
             let node = Node { endpoint: Some(known.to_owned()), ..Node::new("n1", [10, 100, 0, 1].into()) };
             let mut state = ClusterState::new("prod", "lan", None, node);
             state.nodes.extend(
-                [2_u8, 3].map(|id| (id.into(), Node::new(&format!("n{id}"), [10, 100, 0, id].into()))),
+                [2_u8, 3].map(|id| (id.into(), Node::new(format!("n{id}"), [10, 100, 0, id].into()))),
             );
             let address = "192.0.2.100/24".parse().unwrap();
             state.apply(&Command::AddVip { name: "web".to_owned(), address, interface: None }).unwrap();
