@@ -207,7 +207,12 @@ struct Chaos {
     power: Vec<Mutex<()>>,
     /// Each round ends with one more power cut.
     tests_promise: bool,
+    kills: Logged,
+    lapses: Logged,
 }
+
+/// Nodes, and the times of one kind of line in their journals.
+type Logged = Mutex<Vec<(usize, u128)>>;
 
 impl Chaos {
     fn new(cluster: Cluster) -> Result<Self> {
@@ -233,7 +238,15 @@ impl Chaos {
              END\n\
              sfha reload --yes")?;
         let power = cluster.all().iter().map(|_| Mutex::default()).collect();
-        let chaos = Self { cluster, watched, ends: Ends::default(), power, tests_promise: false };
+        let chaos = Self {
+            cluster,
+            watched,
+            ends: Ends::default(),
+            power,
+            tests_promise: false,
+            kills: Logged::default(),
+            lapses: Logged::default(),
+        };
         // The daemons have just restarted.
         chaos.healed(&Story::default())?;
         chaos.clocks_can_be_set()?;
@@ -358,15 +371,18 @@ impl Chaos {
         nodes.map(|node| format!("--- {}\n{}", node.name(), journal(node))).collect()
     }
 
-    /// Nodes, and when by their daemons' journals something happened there.
-    fn logged_times(&self, what: impl Fn(&str) -> Vec<u128>) -> Result<Vec<(usize, u128)>> {
-        let mut all = Vec::new();
+    /// Nodes, and when by their daemons' journals something happened there. `known` keeps what earlier rounds have read,
+    /// because a journal drops its oldest lines in a long run.
+    fn logged_times(&self, known: &Logged, what: impl Fn(&str) -> Vec<u128>) -> Result<Vec<(usize, u128)>> {
+        let mut all = known.lock().unwrap_or_else(PoisonError::into_inner);
         for node in self.cluster.lab().nodes() {
             let log =
                 node.journal(&["-u", "sfha.service", "-u", "sfha-guard.service", "-o", "short-unix"])?;
             all.extend(what(&log).into_iter().map(|at| (node.index(), at)));
         }
-        Ok(all)
+        all.sort_unstable();
+        all.dedup();
+        Ok(all.clone())
     }
 
     fn check(&self, changes: &Changes) -> Result<()> {
@@ -375,11 +391,11 @@ impl Chaos {
             ensure!(twice.is_empty(), "{name} was on two nodes: {twice:#?}");
         }
         let mut ends = self.ends.cuts.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        ends.extend(self.logged_times(killed_at)?);
+        ends.extend(self.logged_times(&self.kills, killed_at)?);
         let runs = self.cluster.noted_runs(&ends)?;
         let twice = at_once(&runs, &self.ends.permitted().awakening());
         ensure!(twice.is_empty(), "the service ran twice: {twice:#?}\nof {:#?}", tail(&runs));
-        let lapsed = self.logged_times(lapsed_at)?;
+        let lapsed = self.logged_times(&self.lapses, lapsed_at)?;
         let just_then = |run: &&Run| {
             lapsed.iter().any(|(node, at)| *node == run.node && at.abs_diff(run.from) < TOGETHER_NS)
         };
