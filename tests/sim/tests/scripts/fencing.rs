@@ -185,7 +185,7 @@ fn a_node_whose_paths_return_one_after_the_other_is_not_powered_off() {
             s.break_paths(1, &[2]);
             s.wait(ms(1500));
             s.heal();
-            s.within(secs(6), |s| s.shows(1, |it| it.quorum.quorate));
+            s.within(secs(6), |s| s.shows(1, |it| it.nodes.iter().all(|node| node.daemon)));
             s.throughout(secs(10), |s| !s.is_ordered_off(1));
         }
     });
