@@ -142,6 +142,9 @@ pub struct PeerStatus {
     /// This node's endpoint as seen by the peer, `address:port`; `null` while the path is not direct.
     #[serde(default)]
     pub heard_at: Option<String>,
+    /// The endpoint that the cluster has stored for the peer, such as a forwarded port. Absent if it is the one in use.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stored_endpoint: Option<String>,
     /// Persistent keepalive, in seconds; `null` if off.
     pub keepalive: Option<u16>,
     /// Whether the peer is a node of the cluster; `false` for peers added with `sfha mesh add-peer`.

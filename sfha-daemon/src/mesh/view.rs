@@ -130,6 +130,7 @@ fn peer(
         member: true,
         ip: address.to_string(),
         public_key: public_key.to_owned(),
+        stored_endpoint: configured.clone().filter(|_| endpoint.is_some() && endpoint != *configured),
         endpoint: endpoint.or_else(|| configured.clone()),
         state: PeerState::Never,
         path: "direct".to_owned(),

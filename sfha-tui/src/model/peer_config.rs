@@ -52,7 +52,7 @@ pub fn text(mesh: &MeshStatus, ip: &str, keys: Option<&Keys>, here: Option<IpAdd
     let endpoint = known.or_else(|| Some(SocketAddr::new(here?, mesh.port).to_string()));
     let network = mesh.address.parse().map(|own: IpNet| own.trunc().to_string()).unwrap_or_default();
     let own = (&mesh.public_key, network.as_str(), endpoint.as_ref());
-    let others = nodes().map(|peer| (&peer.public_key, peer.ip.as_str(), peer.endpoint.as_ref()));
+    let others = nodes().map(|peer| (&peer.public_key, peer.ip.as_str(), endpoint_for_peers(peer)));
     let key = keys.map_or(KEY_PLACEHOLDER, |keys| keys.private.reveal());
     // Without spaces, the QR code for three nodes fits into 80 columns.
     let mut text = format!("[Interface]\nPrivateKey={key}\nAddress={ip}\nMTU={}\n", mesh.mtu);
@@ -63,6 +63,14 @@ pub fn text(mesh: &MeshStatus, ip: &str, keys: Option<&Keys>, here: Option<IpAdd
         }
     }
     Secret::new(text)
+}
+
+/// This node may reach another one on their LAN, or at a port that a router has opened for this node alone.
+fn endpoint_for_peers(node: &PeerStatus) -> Option<&String> {
+    let ip_of = |endpoint: &Option<String>| Some(endpoint.as_ref()?.parse::<SocketAddr>().ok()?.ip());
+    let both = ip_of(&node.endpoint).zip(ip_of(&node.stored_endpoint));
+    let has_moved = both.is_some_and(|(used, stored)| used != stored && !is_private(used));
+    node.stored_endpoint.as_ref().filter(|_| !has_moved).or(node.endpoint.as_ref())
 }
 
 /// Names the nodes that a peer on the Internet cannot call. Its packets are not relayed.
@@ -128,6 +136,25 @@ mod tests {
         assert_eq!(values("AllowedIPs="), ["10.100.0.0/24", "10.100.0.2"]);
         assert_eq!(values("Endpoint="), ["[2001:db8::1]:51820", mesh.peers[0].endpoint.as_deref().unwrap()]);
         assert!(!format!("{keys:?} {config:?}").contains(keys.private.reveal()));
+    }
+
+    #[test]
+    fn a_peer_calls_another_node_at_its_forwarded_port() {
+        let mut mesh = fixture("healthy").mesh_detail.unwrap();
+        for (stored, used, expected) in [
+            ("192.0.2.7:51821", "192.168.1.3:51820", "192.0.2.7:51821"),
+            ("192.0.2.7:51821", "192.0.2.7:4000", "192.0.2.7:51821"),
+            ("home.example.org:51821", "192.0.2.7:4000", "home.example.org:51821"),
+            ("192.168.1.3:51820", "192.0.2.7:4000", "192.0.2.7:4000"),
+        ] {
+            (mesh.peers[1].stored_endpoint, mesh.peers[1].endpoint) =
+                (Some(stored.into()), Some(used.into()));
+            let config = text(&mesh, "10.100.0.254", None, None);
+            assert_eq!(
+                config.reveal().lines().rev().find_map(|it| it.strip_prefix("Endpoint=")),
+                Some(expected)
+            );
+        }
     }
 
     #[test]
