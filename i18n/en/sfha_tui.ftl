@@ -42,6 +42,8 @@ node-unknown = unknown
 node-no-daemon = no daemon
 node-standby = standby
 role-leader = leader
+role-witness = witness
+role-server = server
 role-here = this node
 vip-active = active
 vip-acquiring = acquiring
@@ -352,6 +354,9 @@ done-init = Cluster { $cluster } created; { $node } is its first node.
 done-join = { $node } joined cluster { $cluster } (id { $id }, { $ip }) in { $time }.
 done-site = { $node } is at site { $site }.
 done-no-site = { $node } has no site.
+done-witness = { $node } is a witness: it votes and relays, but holds no resource.
+done-no-witness = { $node } can hold resources.
+witness-not-set = { $node } is a member, but not a witness yet. To make it one: sfha node set { $node } --witness
 site-not-set = { $node } is a member, but its site was not set.
     To try again: sfha node set { $node } --site { $site }
 done-revoked = Token { $id } revoked.
@@ -639,6 +644,10 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [no-primary] this service has no primary. To see what it waits for: sfha status
         [replicas-changed] a service cannot gain or lose its “replicas”, and a replicated one keeps its name, unit and driver. Remove the service first.
         [replicated-critical] a replicated service always moves if it fails.
+        [all-witnesses] at least one node must be able to hold resources.
+        [only-witnesses] a witness holds no resource. Name another node.
+        [witness-needed] the settings of { $name } need this node. Change “only”, “async” or “min_copies” first.
+        [witness-primary] this node has the newest data of { $name }. Move that service first: sfha failover { $name }
         [last-copy] that would leave a replicated service without a copy in sync. Wait for another, or use: sfha failover SERVICE --to NODE --accept-loss
         [needs-consent] run “sfha service add” on the node that has the data; it shows what will be replaced.
         [project] its Compose file is missing or has an error. To see the error, run in that folder: docker compose config (Debian 12: docker-compose config)
@@ -1161,7 +1170,7 @@ cmd-mesh-auto-remove = Remove offline nodes automatically
 cmd-mesh-up = Restore the mesh on this node
 cmd-mesh-down = Take down the mesh and Corosync on this node
 cmd-node = Manage the cluster nodes
-cmd-node-set = Set the site of a node
+cmd-node-set = Set the site of a node, or make it a witness
 cmd-node-remove = Permanently remove a node from the cluster
 cmd-leave = Permanently leave the cluster
 cmd-secret = Secrets for sfha bootstrap
@@ -1275,6 +1284,8 @@ arg-rotate-all = Change the key of every node, one at a time
 arg-token-id = Token id
 arg-node-set = Node to change
 arg-site = Site of the node, such as its datacenter
+arg-witness = The node only votes, and holds no resource
+arg-bootstrap-witness = Host that joins as a witness
 arg-no-site = Remove the node's site
 arg-node-remove = Node to remove
 arg-leave-force = Leave without the other nodes' agreement
@@ -2388,6 +2399,9 @@ wizard-volume-forget = Delete a kept snapshot
 about-volume-forget = Frees the room of files that a volume kept after a failure or a restore.
 wizard-revoke = Revoke a token
 about-revoke = Lists the invitations that are still open, and cancels one.
+wizard-witness = Choose a witness
+about-witness = A witness only votes. It needs neither Docker nor room for data.
+field-role = Role
 wizard-site = Set the site of a node
 about-site = With sites, sfha shows whether the cluster survives the loss of one.
 wizard-profile = Change the detection profile

@@ -44,6 +44,8 @@ node-unknown = inconnu
 node-no-daemon = sans démon
 node-standby = en veille
 role-leader = leader
+role-witness = témoin
+role-server = serveur
 role-here = ce nœud
 vip-active = active
 vip-acquiring = activation
@@ -368,6 +370,9 @@ done-init = Cluster { $cluster } créé ; { $node } en est le premier nœud.
 done-join = { $node } a rejoint le cluster { $cluster } (id { $id }, { $ip }) en { $time }.
 done-site = { $node } appartient au site { $site }.
 done-no-site = { $node } n’appartient à aucun site.
+done-witness = { $node } est un témoin : il vote et sert de relais, mais ne porte aucune ressource.
+done-no-witness = { $node } peut porter des ressources.
+witness-not-set = { $node } est membre du cluster, mais pas encore témoin. Pour qu’il le devienne : sfha node set { $node } --witness
 site-not-set = { $node } est membre du cluster, mais son site n’a pas été enregistré.
     Pour réessayer : sfha node set { $node } --site { $site }
 done-revoked = Jeton { $id } révoqué.
@@ -655,6 +660,10 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [no-primary] ce service n’a pas de primaire. Pour en voir la raison : sfha status
         [replicas-changed] un service ne peut ni gagner ni perdre ses « replicas » ; répliqué, il garde son nom, son unité et son pilote. Retirez d’abord le service.
         [replicated-critical] un service répliqué bascule toujours en cas d’échec.
+        [all-witnesses] il faut au moins un nœud capable de porter des ressources.
+        [only-witnesses] un témoin ne porte aucune ressource. Indiquez un autre nœud.
+        [witness-needed] les réglages de { $name } exigent ce nœud. Modifiez d’abord only, async ou min_copies.
+        [witness-primary] ce nœud a les données les plus récentes de { $name }. Basculez d’abord ce service : sfha failover { $name }
         [last-copy] un service répliqué n’aurait plus de copie à jour. Attendez-en une autre, ou utilisez : sfha failover SERVICE --to NŒUD --accept-loss
         [needs-consent] lancez « sfha service add » sur le nœud qui détient les données ; la commande détaille les remplacements.
         [project] son fichier Compose est absent ou contient une erreur. Pour la voir, lancez dans ce dossier : docker compose config (Debian 12 : docker-compose config)
@@ -1177,7 +1186,7 @@ cmd-mesh-auto-remove = Retirer automatiquement les nœuds absents
 cmd-mesh-up = Rétablir le maillage de ce nœud
 cmd-mesh-down = Couper le maillage et Corosync sur ce nœud
 cmd-node = Gérer les nœuds du cluster
-cmd-node-set = Définir le site d’un nœud
+cmd-node-set = Définir le site d’un nœud, ou en faire un témoin
 cmd-node-remove = Retirer définitivement un nœud du cluster
 cmd-leave = Quitter définitivement le cluster
 cmd-secret = Secrets pour sfha bootstrap
@@ -1291,6 +1300,8 @@ arg-rotate-cleanup = Supprimer l’ancienne clé, sans plus
 arg-rotate-all = Changer la clé de tous les nœuds, l’un après l’autre
 arg-node-set = Nœud à modifier
 arg-site = Site du nœud, par exemple son centre de données
+arg-witness = Le nœud ne fait que voter, sans porter de ressource
+arg-bootstrap-witness = Hôte qui rejoint le cluster comme témoin
 arg-no-site = Retirer le nœud de son site
 arg-node-remove = Nœud à retirer
 arg-leave-force = Quitter sans l’accord des autres nœuds
@@ -2402,6 +2413,9 @@ wizard-volume-forget = Supprimer un instantané conservé
 about-volume-forget = Libère la place des fichiers conservés par un volume après une panne ou une restauration.
 wizard-revoke = Révoquer un jeton
 about-revoke = Liste les invitations encore valables et en annule une.
+wizard-witness = Choisir un témoin
+about-witness = Un témoin ne fait que voter. Il n’a besoin ni de Docker ni de place pour les données.
+field-role = Rôle
 wizard-site = Définir le site d’un nœud
 about-site = Avec des sites, sfha indique si le cluster survit à la perte de l’un d’eux.
 wizard-profile = Changer le profil de détection

@@ -13,6 +13,9 @@ pub struct BootstrapParams {
     pub secret: Secret<String>,
     /// `HOST[:PORT]` of all hosts.
     pub hosts: Vec<String>,
+    /// The host that only votes. It need not be among `hosts`.
+    #[serde(default)]
+    pub witness: Option<String>,
     /// Of the mesh, with its prefix length.
     pub network: String,
     pub port: Option<u16>,
@@ -32,6 +35,8 @@ pub enum NextStep {
         endpoint: String,
         #[serde(serialize_with = "secret::reveal")]
         token: Secret<String>,
+        #[serde(default)]
+        witness: bool,
     },
     /// This host is a member, and the cluster has all hosts.
     Nothing { node: String },

@@ -7,6 +7,7 @@ pub const V0_1: &str = "0.1.0";
 pub const V0_2: &str = "0.2.0";
 pub const V0_3: &str = "0.3.0";
 pub const V0_4: &str = "0.4.0";
+pub const V0_5: &str = "0.5.0";
 
 /// A release, known by the newest format of the state that it reads. A release that adds a feature raises the format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -90,6 +91,8 @@ pub enum Feature {
     LanEndpoints,
     /// A fencing that ends before any order does not count towards the limits.
     UnorderedFencings,
+    /// A node can be a witness, which holds nothing.
+    Witnesses,
 }
 
 impl Feature {
@@ -135,6 +138,7 @@ impl Feature {
             | Self::LanEndpoints
             | Self::UnorderedFencings
             | Self::NamedEndpoints
+            | Self::Witnesses
             | Self::CautiousReturn => Release::V0_5,
         }
     }

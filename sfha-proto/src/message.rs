@@ -180,6 +180,9 @@ pub struct JoinParams {
     /// Replaces a `corosync.conf` that sfha did not write, after a backup.
     #[serde(default)]
     pub force: bool,
+    /// This node only votes and relays.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub witness: bool,
 }
 
 impl std::fmt::Debug for JoinParams {
@@ -247,6 +250,13 @@ pub struct SiteParams {
     pub node: String,
     /// `null` removes its site.
     pub site: Option<String>,
+}
+
+/// Parameters of `node.set-witness`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WitnessParams {
+    pub node: String,
+    pub witness: bool,
 }
 
 /// Parameters of `leave` and `mesh.down`.
@@ -539,6 +549,7 @@ mod tests {
             lan_ip: None,
             timeout_ms: None,
             force: false,
+            witness: false,
         };
         assert!(!format!("{params:?}").contains("secret"));
     }

@@ -24,6 +24,8 @@ codes! {
         Standby = "standby",
         /// `only` of the resource does not name it.
         Excluded = "excluded",
+        /// It only votes.
+        Witness = "witness",
         /// No interface fits the VIP.
         NoInterface = "no-interface",
         NoLink = "no-link",
@@ -89,7 +91,10 @@ impl Obstacle {
     /// The node is out of service, or is not meant to have the resource: there is nothing to repair for it.
     #[must_use]
     pub fn is_expected(&self) -> bool {
-        matches!(self, Self::Offline | Self::NoDaemon | Self::Standby | Self::Excluded | Self::Async)
+        matches!(
+            self,
+            Self::Offline | Self::NoDaemon | Self::Standby | Self::Excluded | Self::Witness | Self::Async
+        )
     }
 }
 

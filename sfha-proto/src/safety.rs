@@ -145,7 +145,7 @@ impl ClusterStatus {
         if self.phase != Phase::Operational {
             return Some(0);
         }
-        let able = self.nodes.iter().filter(|node| node.online && node.daemon && !node.standby).count();
+        let able = self.nodes.iter().filter(|node| node.is_in_service()).count();
         let able = u32::try_from(able).unwrap_or(u32::MAX);
         Some(votes.saturating_sub(needed).min(able.saturating_sub(1)))
     }

@@ -196,6 +196,10 @@ pub struct NodeStatus {
     pub daemon: bool,
     /// Whether it may run no resources.
     pub standby: bool,
+    /// Whether it only votes and relays.
+    #[serde(default)]
+    #[schemars(extend("since" = crate::compat::V0_5))]
+    pub witness: bool,
     pub leader: bool,
     /// Address on Corosync's link 0.
     pub address: String,
@@ -227,6 +231,14 @@ pub struct NodeStatus {
     /// The nodes behind its own router that it would lose with its line to the Internet.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub needs_line_for: Vec<String>,
+}
+
+impl NodeStatus {
+    /// Whether the cluster may give it resources now.
+    #[must_use]
+    pub fn is_in_service(&self) -> bool {
+        self.online && self.daemon && !self.standby && !self.witness
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]

@@ -49,6 +49,7 @@ pub mod own_endpoint;
 pub mod rotation;
 pub mod secrets;
 pub mod token;
+mod witness;
 
 pub use format::{EXTENDED_STATE_FORMAT, NEWEST_STATE_FORMAT, STATE_FORMAT};
 
@@ -248,6 +249,9 @@ pub struct Node {
     /// Nodes of one site may be lost together.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub site: Option<String>,
+    /// It votes and relays, but gets no resource and no copy.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub witness: bool,
 }
 
 impl Node {
@@ -269,6 +273,7 @@ impl Node {
             lan_address: None,
             priority: DEFAULT_PRIORITY,
             site: None,
+            witness: false,
         }
     }
 }

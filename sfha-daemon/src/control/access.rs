@@ -31,7 +31,7 @@ pub fn required_right(request: &Request) -> Right {
         Init(_) | Join(_) | Leave(_) | NodeRemove(_) | Reload(_) | Propagate => Right::Write,
         MeshToken(_) | MeshTokens | MeshRevoke(_) | MeshRotateKeys(_) | MeshAddPeer(_) => Right::Write,
         MeshRemovePeer(_) | MeshAutoRemove(_) | MeshSetMtu(_) | MeshUp | MeshDown(_) => Right::Write,
-        NodeSetSite(_) | MeshHosts(_) | RotateSecrets => Right::Write,
+        NodeSetSite(_) | NodeSetWitness(_) | MeshHosts(_) | RotateSecrets => Right::Write,
         QdeviceRequest | QdeviceSet(_) | QdeviceRemove => Right::Write,
         VipAdd(_) | VipRemove(_) | VipAnnounce(_) | VipTest(_) | Profile(_) => Right::Write,
         // A provider's options decide where a token is sent, and which program runs as root.

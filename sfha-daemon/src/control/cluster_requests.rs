@@ -15,7 +15,7 @@ use sfha_proto::mesh::MeshStatus;
 use sfha_proto::message::{
     AutoRemoveParams, Credentials, FailoverDone, FailoverParams, HostsParams, MtuParams, NameParams,
     NodeParams, PeerAddParams, RotateDone, RotateParams, SecretsRotated, SiteParams, VipAddParams,
-    VipAnnounceParams, VipsAnnounced,
+    VipAnnounceParams, VipsAnnounced, WitnessParams,
 };
 use sfha_proto::replication::{CopyParams, CopyTask};
 use sfha_proto::status::ClusterStatus;
@@ -82,6 +82,11 @@ pub async fn set_profile(runtime: &Runtime, params: NameParams) -> Result<(), Fa
 
 pub fn set_site(runtime: &Runtime, params: SiteParams) -> Result<Command, Failure> {
     Ok(Command::SetSite { node: find_node(runtime, &params.node)?, site: params.site })
+}
+
+pub async fn set_witness(runtime: &Runtime, params: WitnessParams) -> Result<(), Failure> {
+    let command = Command::SetWitness { node: find_node(runtime, &params.node)?, witness: params.witness };
+    examine::submit(runtime, command).await
 }
 
 pub async fn set_hosts(runtime: &Runtime, params: HostsParams) -> Result<(), Failure> {

@@ -149,8 +149,10 @@ async fn check_address(runtime: &Runtime, now: &ClusterState, old: &Vip, new: &V
         return Ok(());
     }
     let status = runtime.core.watch_status().borrow().clone();
-    let nodes =
-        status.nodes.iter().filter(|it| it.daemon && (new.only.is_empty() || new.only.contains(&it.name)));
+    let nodes = status
+        .nodes
+        .iter()
+        .filter(|it| it.daemon && !it.witness && (new.only.is_empty() || new.only.contains(&it.name)));
     let question = Question::Address { ip, interface: new.interface.clone(), is_new };
     let answers = join_all(nodes.map(|it| ask(runtime, &it.name, question.clone()))).await;
     let obstacles: Vec<Option<ResourceProblem>> =

@@ -127,6 +127,7 @@ pub async fn join(
         name,
         endpoint,
         lan_address,
+        witness: params.witness,
         timeout,
         deadline: Instant::now() + timeout,
         asked: AtomicBool::new(false),
@@ -206,6 +207,7 @@ struct Attempt {
     name: String,
     endpoint: Option<String>,
     lan_address: Option<IpAddr>,
+    witness: bool,
     timeout: Duration,
     deadline: Instant,
     /// Whether the cluster was asked for admission. It may have admitted the own key then.
@@ -366,6 +368,7 @@ impl Attempt {
             by: author::current(&self.name),
             round_trip_ms,
             format: Some(NEWEST_STATE_FORMAT),
+            witness: self.witness,
         }
     }
 

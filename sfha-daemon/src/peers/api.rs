@@ -116,6 +116,9 @@ pub struct JoinRequest {
     /// The newest format of the state that the joiner reads; absent without [`Feature::RoundTrips`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub format: Option<u32>,
+    /// The joiner is a witness from the start, so that it never gets a copy of any data.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub witness: bool,
 }
 
 /// Everything a member needs.
@@ -247,6 +250,7 @@ impl Api {
             public_key: request.public_key.clone(),
             endpoint: request.endpoint.clone().or(invite.endpoint.clone()).or(seen.map(|it| it.to_string())),
             lan_address: request.lan_address,
+            witness: request.witness,
             now: unix_now(),
         };
         match self.core.propose(add).await {

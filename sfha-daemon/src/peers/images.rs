@@ -85,12 +85,8 @@ pub async fn follow(api: Api, mut wanted: watch::Receiver<Versions>) {
 fn wishes(api: &Api, versions: &Versions) -> Vec<Wish> {
     let (state, mut all) = (api.core.state(), Vec::new());
     for (service, holder) in projects::holders(&api.core.watch_status().borrow()) {
-        let may_run = state
-            .services
-            .get(&service)
-            .is_some_and(|it| it.only.is_empty() || it.only.contains(&state.node_name(api.node.me)));
         if let Some(version) = versions.get(&service)
-            && may_run
+            && state.allows(&service, api.node.me)
             && state.is_replicated(&service)
             && holder != api.node.me
         {

@@ -116,6 +116,7 @@ mod tests {
     fn seen(id: NodeId, program: Option<&str>) -> NodeStatus {
         NodeStatus {
             site: None,
+            witness: false,
             name: format!("node{id}"),
             id,
             online: program.is_some(),

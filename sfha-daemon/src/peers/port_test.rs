@@ -46,7 +46,9 @@ impl PortTest {
     /// `unreachable` of the `kind` `database`, with the `port` and the `nodes` that are not reached.
     pub async fn prove(&self, service: &Service, nodes: &[NodeStatus]) -> Result<(), Failure> {
         let Some(port) = driver::port(service).await else { return Ok(()) };
-        let has_copy = |node: &&NodeStatus| service.only.is_empty() || service.only.contains(&node.name);
+        let has_copy = |node: &&NodeStatus| {
+            !node.witness && (service.only.is_empty() || service.only.contains(&node.name))
+        };
         let nodes: Vec<&NodeStatus> = nodes.iter().filter(has_copy).filter(|node| node.daemon).collect();
         let from = &nodes.iter().map(|node| node.id).collect();
         let tests = nodes.iter().map(|node| async move {

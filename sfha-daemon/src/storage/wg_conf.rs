@@ -77,6 +77,7 @@ mod tests {
         let node = |name: &str, host: u8, rotation: Rotation| Node {
             priority: sfha_core::config::resources::DEFAULT_PRIORITY,
             site: None,
+            witness: false,
             name: name.into(),
             address: [10, 100, 0, host].into(),
             public_key: Some(format!("key{host}")),

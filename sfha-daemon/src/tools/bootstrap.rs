@@ -37,6 +37,8 @@ const ASK_INTERVAL: Duration = Duration::from_millis(500);
 struct Plan {
     /// Endpoints, sorted: the first host creates the cluster.
     hosts: Vec<String>,
+    /// It is the last of the hosts.
+    witness: Option<String>,
     port: u16,
     secret: BootstrapSecret,
     key: exchange::Key,
@@ -69,21 +71,23 @@ impl Plan {
         let secret = BootstrapSecret::decode(params.secret.reveal())?;
         let network: IpNet = params.network.parse().map_err(|_| invalid("mesh", &params.network, "cidr"))?;
         let port = params.port.unwrap_or(DEFAULT_PORT);
-        let listed =
-            params.hosts.iter().map(|host| host.trim().to_lowercase()).filter(|host| !host.is_empty());
-        let mut hosts =
-            listed.map(|host| own_endpoint::complete(&host, port)).collect::<Result<Vec<_>, _>>()?;
+        let endpoint = |host: &String| own_endpoint::complete(&host.trim().to_lowercase(), port);
+        let witness = params.witness.as_ref().map(endpoint).transpose()?;
+        let listed = params.hosts.iter().filter(|host| !host.trim().is_empty());
+        let mut hosts = listed.map(endpoint).collect::<Result<Vec<_>, _>>()?;
+        hosts.retain(|host| Some(host) != witness.as_ref());
         hosts.sort_by_key(|host| (host.parse::<SocketAddr>().ok(), host.clone()));
         hosts.dedup();
         if hosts.is_empty() {
             return Err(invalid("hosts", "", "host"));
         }
+        hosts.extend(witness.clone());
         if hosts.len() > MAX_NODES {
             return Err(Failure::new(ErrorCode::TooManyNodes).with("limit", MAX_NODES));
         }
         let key = secret.key_for(&format!("{} {} {}", params.cluster, network.trunc(), hosts.join(",")));
         let deadline = Instant::now() + Duration::from_millis(params.timeout_ms.min(u32::MAX.into()));
-        Ok(Self { hosts, port, secret, key, deadline })
+        Ok(Self { hosts, witness, port, secret, key, deadline })
     }
 
     fn check_expiry(&self) -> Result<(), Failure> {

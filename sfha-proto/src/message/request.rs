@@ -11,7 +11,7 @@ use super::{
     AdditionParams, AutoRemoveParams, EndpointParams, FailoverParams, ForceParams, HostsParams, InitParams,
     JoinParams, MaintenanceParams, MtuParams, NameParams, NodeParams, PeerAddParams, QdeviceParams,
     ResourceMaintenanceParams, RotateParams, ServiceAddParams, SiteParams, SubscribeParams, TokenParams,
-    VipAddParams, VipAnnounceParams,
+    VipAddParams, VipAnnounceParams, WitnessParams,
 };
 use crate::carrier::VipAddViaParams;
 use crate::config::{ApplyParams, ReloadParams};
@@ -114,6 +114,8 @@ requests! {
     /// Responds once every member has written it and Corosync has the new list.
     NODE_REMOVE "node.remove" NodeRemove(NameParams) -> "{}"
     NODE_SET_SITE "node.set-site" NodeSetSite(SiteParams) -> "{}"
+    /// Makes a node a witness, or a full node again.
+    NODE_SET_WITNESS "node.set-witness" NodeSetWitness(WitnessParams) -> "{}"
     RELOAD "reload" Reload(ReloadParams) -> "Reloaded"
     APPLY "apply" Apply(ApplyParams) -> "Applied"
     /// The shared sections, as `apply` takes them.

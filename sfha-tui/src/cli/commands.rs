@@ -178,7 +178,9 @@ async fn run_task(global: &Global, task: Option<Task>) -> Result<(), Problem> {
         Task::Bootstrap(args) => bootstrap::run(global, args).await,
         Task::RotateSecrets => rotate::secrets(global).await,
         Task::Leave { force } => members::leave(global, force).await,
-        Task::Node(NodeTask::Set { node, site, .. }) => members::set_node(global, node, site).await,
+        Task::Node(NodeTask::Set { node, site, no_site, witness }) => {
+            members::set_node(global, node, (no_site || site.is_some()).then_some(site), witness).await
+        }
         Task::Node(NodeTask::Remove { node }) => members::remove_node(global, node).await,
         Task::Mesh(task) => mesh::run(global, task).await,
         Task::Vip(task) => vips::run(global, task).await,

@@ -242,6 +242,8 @@ pub struct JoinArgs {
     pub name: Option<String>,
     #[arg(long, value_name = t!("value-name"), value_parser = values::site, help = t!("arg-site"))]
     pub site: Option<String>,
+    #[arg(long, help = t!("arg-witness"))]
+    pub witness: bool,
     #[arg(long, value_name = t!("value-endpoint"), help = t!("arg-join-endpoint"))]
     pub endpoint: Option<String>,
     #[arg(long, value_name = "IP", value_parser = values::ip, help = t!("arg-join-lan-ip"))]
@@ -273,6 +275,8 @@ pub struct BootstrapArgs {
     #[arg(long, value_name = format!("{},…", t!("value-host")), required = true, value_delimiter = ',',
           action = ArgAction::Set, help = t!("arg-hosts"))]
     pub hosts: Vec<String>,
+    #[arg(long, value_name = t!("value-host"), help = t!("arg-bootstrap-witness"))]
+    pub witness: Option<String>,
     #[arg(long, value_name = "IP/CIDR", default_value = "10.100.0.0/24", value_parser = values::cidr,
           help = t!("arg-bootstrap-mesh"))]
     pub mesh: String,
@@ -298,11 +302,14 @@ pub enum NodeTask {
     Set {
         #[arg(value_name = t!("value-node"), help = t!("arg-node-set"))]
         node: String,
-        #[arg(long, value_name = t!("value-name"), value_parser = values::site, required = true,
-              help = t!("arg-site"))]
+        #[arg(long, value_name = t!("value-name"), value_parser = values::site,
+              required_unless_present_any = ["no_site", "witness"], help = t!("arg-site"))]
         site: Option<String>,
         #[arg(long, conflicts_with = "site", help = t!("arg-no-site"))]
         no_site: bool,
+        #[arg(long, value_name = "yes|no", num_args = 0..=1, require_equals = true, default_missing_value = "yes",
+              value_parser = clap::builder::BoolishValueParser::new(), help = t!("arg-witness"))]
+        witness: Option<bool>,
     },
     Remove {
         #[arg(value_name = t!("value-node"), help = t!("arg-node-remove"))]

@@ -101,6 +101,7 @@ impl World {
             public_key,
             endpoint: Some(endpoint(id)),
             lan_address: None,
+            witness: false,
             now: self.now.as_second(),
         });
         self.agree();

@@ -53,6 +53,10 @@ impl World {
                 let params = decode(params)?;
                 propose(Command::SetSite { node: self.node(&params.node)?, site: params.site })
             }
+            Asked::NodeSetWitness(params) => {
+                let params = decode(params)?;
+                propose(Command::SetWitness { node: self.node(&params.node)?, witness: params.witness })
+            }
             Asked::Profile(params) => propose(Command::SetProfile { profile: decode(params)?.name }),
             Asked::MeshRevoke(params) => propose(Command::RevokeInvite { id: decode(params)?.name }),
             Asked::RotateSecrets => {

@@ -83,7 +83,7 @@ fn takeover(
     if status.nodes.len() < MIN_NODES {
         return Err(Failure::new(ErrorCode::NeedsThreeNodes).with("name", params.name.as_str()));
     }
-    let nodes = status.nodes.iter().map(|node| node.name.clone());
+    let nodes = status.nodes.iter().filter(|node| !node.witness).map(|node| node.name.clone());
     let others: Vec<String> = nodes
         .filter(|node| *node != status.node && params.settings.only.iter().all(|only| only.contains(node)))
         .collect();

@@ -103,11 +103,19 @@ pub fn some_of(mut names: Vec<String>, most: usize) -> String {
     if more > 0 { t!("plan-and-more", names = names, more = more) } else { names }
 }
 
+/// What a node does from now on.
+pub fn witness(node: &str, is_witness: bool) -> String {
+    if is_witness { t!("done-witness", node = node) } else { t!("done-no-witness", node = node) }
+}
+
 /// The roles of a node: leader, and the node that answered.
 pub fn roles(node: &NodeStatus, status: &ClusterStatus) -> String {
     let mut roles = Vec::new();
     if node.leader {
         roles.push(t!("role-leader"));
+    }
+    if node.witness {
+        roles.push(t!("role-witness"));
     }
     if node.standby && !(node.online && node.daemon) {
         roles.push(t!("node-standby"));

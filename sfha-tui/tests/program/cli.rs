@@ -153,6 +153,7 @@ fn json_has_the_fields_of_the_contract() {
         (
             "/nodes/0",
             json!({"name": "node1", "id": 1, "online": true, "daemon": true, "standby": false,
+                   "witness": false,
                    "leader": true, "address": "10.100.0.1", "site": null, "program": null, "state": null}),
         ),
         ("/vips/0/holder", json!("node1")),

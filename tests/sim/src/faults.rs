@@ -418,6 +418,7 @@ impl World {
                 public_key: format!("key-{id}"),
                 endpoint: None,
                 lan_address: None,
+                witness: false,
                 now: 0,
             },
         };

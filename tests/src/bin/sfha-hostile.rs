@@ -218,6 +218,7 @@ async fn api(token: &Token, at: SocketAddr, key: &str) -> Result<()> {
         by: None,
         round_trip_ms: None,
         format: None,
+        witness: false,
     }));
     for own in [&stranger, &invite] {
         for request in [&Request::State, &Request::RotateKey { step: None, by: None }, &join] {
@@ -247,6 +248,7 @@ fn joins(token: &Token) -> Result<Vec<Vec<u8>>> {
             by: None,
             round_trip_ms: None,
             format: None,
+            witness: false,
         };
         serde_json::to_vec(&request)
     };

@@ -183,7 +183,7 @@ fn a_cluster_is_founded_and_joined_from_the_console_alone() {
     second.press("j");
     second.see(&["Saisie", "Jeton"]);
     second.press(&token);
-    second.press(&ENTER.repeat(3));
+    second.press(&ENTER.repeat(4));
     second.see(&["Connexion au tunnel"]);
     second.confirm();
     second.see(&["node2 a rejoint le cluster prod"]);

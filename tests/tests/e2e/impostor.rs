@@ -94,6 +94,7 @@ fn asks_over_http(cluster: &Cluster, who: &[&str], server: usize, used: &str) {
         by: None,
         round_trip_ms: None,
         format: None,
+        witness: false,
     };
     let told = post("/v1/join", &serde_json::to_string(&request).unwrap());
     assert!(told.contains("token-used"), "{told}");

@@ -161,13 +161,13 @@ impl Ledger {
         self.oldest.has(feature)
     }
 
-    /// Nodes that may take resources: in the group, not in standby, not about to stop.
+    /// Nodes that may take resources: in the group, no witness, not in standby, not about to stop.
     #[must_use]
     pub fn candidates(&self, view: &BTreeSet<Member>, state: &ClusterState) -> BTreeSet<NodeId> {
         view.iter()
             .map(|member| member.node)
             .filter(|id| !self.leaving.contains(id))
-            .filter(|id| state.nodes.get(id).is_some_and(|node| !node.standby))
+            .filter(|id| state.nodes.get(id).is_some_and(|node| !node.standby && !node.witness))
             .collect()
     }
 
@@ -226,7 +226,7 @@ impl Ledger {
         node: NodeId,
     ) -> Option<Obstacle> {
         if !state.allows(name, node) {
-            Some(Obstacle::Excluded)
+            Some(if state.is_witness(node) { Obstacle::Witness } else { Obstacle::Excluded })
         } else if self.is_barred(state, order, name, node) {
             Some(Obstacle::CheckFailed)
         } else if self.is_unable(name, node) {

@@ -62,6 +62,8 @@ pub enum Command {
         endpoint: Option<String>,
         #[serde(default)]
         lan_address: Option<IpAddr>,
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        witness: bool,
         /// Seconds since 1970.
         now: i64,
     },
@@ -109,6 +111,10 @@ pub enum Command {
     SetSite {
         node: NodeId,
         site: Option<String>,
+    },
+    SetWitness {
+        node: NodeId,
+        witness: bool,
     },
     /// Changes the timeouts of failure detection.
     SetProfile {
@@ -255,8 +261,9 @@ impl ClusterState {
             }
             Command::RevokeInvite { id } => self.revoke_invite(id)?,
             Command::ExpireInvites { now } => self.expire_invites(*now)?,
-            Command::AddNode { invite, name, public_key, endpoint, lan_address, now } => {
+            Command::AddNode { invite, name, public_key, endpoint, lan_address, witness, now } => {
                 self.add_node(invite, name, public_key, endpoint.as_deref(), *lan_address, *now)?;
+                self.node_mut(self.next_node_id - 1)?.witness = *witness;
             }
             Command::CloseInvite { id } => self.close_invite(id)?,
             Command::SetEndpoint { node, endpoint } => {
@@ -287,6 +294,7 @@ impl ClusterState {
                 change(&mut self.node_mut(*node)?.priority, priority, "priority")?;
             }
             Command::SetSite { node, site } => self.set_site(*node, site.as_deref())?,
+            Command::SetWitness { node, witness } => self.set_witness(*node, *witness)?,
             Command::SetProfile { profile } => self.set_profile(profile)?,
             Command::PinProfile { on } => change(&mut self.corosync.is_profile_pinned, on, "profile")?,
             Command::SetStandby { node, standby } => {

@@ -58,6 +58,7 @@ impl ClusterState {
             Command::AddService { check: Some(_), .. } => EXTENDED_STATE_FORMAT,
             Command::Operation { .. } => Feature::Operations.format(),
             Command::SetSite { .. } => Feature::Sites.format(),
+            Command::SetWitness { .. } => Feature::Witnesses.format(),
             Command::PinProfile { .. } => Feature::RoundTrips.format(),
             Command::RecordRun { .. } => Feature::LastRuns.format(),
             Command::Copies { command: CopyCommand::Ask(..), .. } => Feature::WatchedCopies.format(),
@@ -96,6 +97,9 @@ impl ClusterState {
         }
         if self.invites.values().any(|invite| invite.endpoint.is_some()) {
             return Feature::NamedEndpoints.format();
+        }
+        if self.nodes.values().any(|node| node.witness) {
+            return Feature::Witnesses.format();
         }
         if self.corosync.is_profile_pinned {
             return Feature::RoundTrips.format();

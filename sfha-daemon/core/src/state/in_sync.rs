@@ -336,7 +336,7 @@ impl ClusterState {
         }))
     }
 
-    fn has_current_copy(&self, name: &str) -> bool {
+    pub(super) fn has_current_copy(&self, name: &str) -> bool {
         self.data_nodes(name).any(|node| self.is_in_sync(name, node))
     }
 

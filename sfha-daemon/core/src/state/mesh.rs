@@ -164,6 +164,7 @@ mod tests {
             public_key: "key2".into(),
             endpoint: None,
             lan_address: None,
+            witness: false,
             now: 50,
         };
         state.apply(&add).unwrap();

@@ -54,6 +54,7 @@ impl Daemon {
                 answer(self.remove(runtime, node).await)
             }
             Request::NodeSetSite(params) => self.propose(params, cluster::set_site).await,
+            Request::NodeSetWitness(params) => self.on_cluster(params, cluster::set_witness).await,
             Request::MeshRemovePeer(params) => {
                 let runtime = self.running().await?;
                 match members::remove_peer(&runtime.core, decode(params)?.name).await? {

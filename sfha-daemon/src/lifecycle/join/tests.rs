@@ -20,6 +20,7 @@ fn attempt(token: Token) -> Attempt {
         name: "node3".to_owned(),
         endpoint: None,
         lan_address: None,
+        witness: false,
         timeout: Duration::from_secs(60),
         deadline: Instant::now() + Duration::from_secs(60),
         asked: AtomicBool::new(false),

@@ -60,6 +60,7 @@ fn a_token_admits_one_node_which_may_repeat_its_request_until_it_is_a_member() {
             by: None,
             round_trip_ms: None,
             format: None,
+            witness: false,
         }))
     };
     let request = join(&token.claims);

@@ -143,6 +143,7 @@ mod tests {
             StateNode {
                 priority: sfha_core::config::resources::DEFAULT_PRIORITY,
                 site: None,
+                witness: false,
                 name: "node1".into(),
                 address: "10.100.0.1".parse().unwrap(),
                 public_key: Some(self.public(own)),

@@ -101,7 +101,12 @@ impl<'a> Newcomer<'a> {
         let offer = self.member.as_mut().and_then(|(.., answered)| answered.read(datagram));
         match offer.zip(self.own) {
             Some((Offer::Token(token), own)) => {
-                Ok(Some(NextStep::Join { endpoint: self.plan.hosts[own].clone(), token }))
+                let endpoint = self.plan.hosts[own].clone();
+                Ok(Some(NextStep::Join {
+                    witness: self.plan.witness.as_ref() == Some(&endpoint),
+                    endpoint,
+                    token,
+                }))
             }
             Some((Offer::Known(name), _)) => Err(Failure::new(ErrorCode::KnownHost).with("name", name)),
             None => Ok(None),

@@ -7,16 +7,20 @@ use super::*;
 const HOSTS: &str = "192.0.2.10,192.0.2.2,192.0.2.3";
 
 fn plan_with(hosts: &str, key: u8) -> Plan {
-    let params = BootstrapParams {
+    Plan::new(&params(hosts, key)).unwrap()
+}
+
+fn params(hosts: &str, key: u8) -> BootstrapParams {
+    BootstrapParams {
         cluster: "prod".to_owned(),
         secret: BootstrapSecret::new(&[key; 32], i64::from(i32::MAX)).encode().as_str().into(),
         hosts: hosts.split(',').map(str::to_owned).collect(),
+        witness: None,
         network: "10.100.0.0/24".to_owned(),
         port: None,
         name: None,
         timeout_ms: 0,
-    };
-    Plan::new(&params).unwrap()
+    }
 }
 
 fn sender(port: u16) -> SocketAddr {
@@ -92,7 +96,7 @@ fn one_member_is_asked_for_a_token_which_no_other_host_can_read() {
     assert_eq!((wanted, also_wanted), (true, false));
     assert!(!String::from_utf8_lossy(&offer).contains("sfha-join"));
     assert!(newcomer.read_offer(&other_offer).unwrap().is_none());
-    let Ok(Some(NextStep::Join { endpoint, token })) = newcomer.read_offer(&offer) else {
+    let Ok(Some(NextStep::Join { endpoint, token, witness: false })) = newcomer.read_offer(&offer) else {
         panic!("no token")
     };
     assert_eq!((endpoint.as_str(), token.reveal().as_str()), ("192.0.2.3:51820", "sfha-join://x"));
@@ -132,4 +136,14 @@ proptest! {
 fn the_size_of_a_message_is_the_documented_one() {
     let row = format!("`bootstrap` | {} bytes", exchange::MAX_DATAGRAM);
     assert!(include_str!("../../../../docs/en/limits.md").contains(&row));
+}
+
+#[test]
+fn a_witness_never_creates_the_cluster_whether_or_not_it_is_listed() {
+    for hosts in [HOSTS, "192.0.2.10,192.0.2.3"] {
+        let plan =
+            Plan::new(&BootstrapParams { witness: Some("192.0.2.2".into()), ..params(hosts, 1) }).unwrap();
+        assert_eq!(plan.hosts, ["192.0.2.3:51820", "192.0.2.10:51820", "192.0.2.2:51820"]);
+        assert_eq!(plan.witness.as_ref(), plan.hosts.last());
+    }
 }

@@ -44,6 +44,7 @@ pub async fn gather(paths: &Paths) -> Facts {
     let units = units().await;
     let settings = fencing::settings(paths);
     let networkd = units.as_ref().ok().and_then(|units| networkd(units));
+    let is_witness = matches!(store::Node::load(paths), Ok(Some(node)) if node.state.is_witness(node.me));
     let mut facts = Facts {
         version: env!("CARGO_PKG_VERSION").to_owned(),
         root: nix::unistd::geteuid().is_root(),
@@ -58,7 +59,7 @@ pub async fn gather(paths: &Paths) -> Facts {
         disks: [paths.lib(), paths.etc(), Path::new("/var/log")].into_iter().filter_map(disk).collect(),
         units,
         open_programs: programs::gather(paths),
-        services: services::gather(paths).await,
+        services: if is_witness { Vec::new() } else { services::gather(paths).await },
         networkd,
         daemon,
         socket: paths.socket(),

@@ -55,6 +55,7 @@ pub async fn run(global: &Global, args: BootstrapArgs) -> Result<(), Problem> {
             cluster: args.cluster.clone(),
             secret: secret.as_str().into(),
             hosts: args.hosts.clone(),
+            witness: args.witness.clone(),
             network: args.mesh.clone(),
             port: args.port,
             name: args.name.clone(),
@@ -68,17 +69,24 @@ pub async fn run(global: &Global, args: BootstrapArgs) -> Result<(), Problem> {
         paint::err(&t!("bootstrap-waiting"));
     }
     let (name, force) = (args.name.clone(), args.force);
-    let (node, changed) = match find_next_step()? {
-        NextStep::Nothing { node } => (node, false),
-        NextStep::Join { endpoint, token } => {
+    let (node, changed, is_witness) = match find_next_step()? {
+        NextStep::Nothing { node } => (node, false, false),
+        NextStep::Join { endpoint, token, witness } => {
             let (token, timeout_ms) = (token.reveal().clone(), Some(millis(left().max(MIN_JOIN_TIMEOUT))));
-            let params =
-                JoinParams { token, name, endpoint: Some(endpoint), lan_ip: None, timeout_ms, force };
+            let params = JoinParams {
+                token,
+                name,
+                endpoint: Some(endpoint),
+                lan_ip: None,
+                timeout_ms,
+                force,
+                witness,
+            };
             let done = setup::request_join(global, &params).await?;
             if !global.json {
                 paint::out(&show::profile_after(&done, paint::Paint::stdout()));
             }
-            (done.node, true)
+            (done.node, true, witness)
         }
         NextStep::Init { endpoint } => {
             let (ip, port, endpoint) = (first_address, args.port, Some(endpoint));
@@ -97,13 +105,16 @@ pub async fn run(global: &Global, args: BootstrapArgs) -> Result<(), Problem> {
             }
             // As a member, this host admits the others.
             find_next_step()?;
-            (done.node, true)
+            (done.node, true, false)
         }
     };
     if is_opened && changed {
         firewall::complete();
     }
     let (cluster, node) = (args.cluster.as_str(), node.as_str());
+    if is_witness {
+        members::become_witness(global, node).await?;
+    }
     let has_new_site = members::set_own_site(global, node, args.site.as_deref()).await?;
     let done = match args.site.as_deref() {
         _ if changed => t!("done-bootstrap", node = node, cluster = cluster),

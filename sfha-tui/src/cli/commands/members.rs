@@ -2,48 +2,78 @@
 
 use std::time::Duration;
 
+use serde::Serialize;
 use serde_json::Value;
 use sfha_proto::ErrorCode;
 use sfha_proto::documents;
-use sfha_proto::message::{NameParams, SiteParams, method};
+use sfha_proto::message::{NameParams, SiteParams, WitnessParams, method};
 
 use super::{CHANGE_TIMEOUT, ask, call, change, note, session, show, show_done};
 use crate::cli::Global;
 use crate::jobs::leave;
 use crate::text::problem::Problem;
-use crate::text::words::Tone;
+use crate::text::words::{self, Tone};
 use crate::text::{paint, t};
 
 /// Quorum may be gone for a moment while the next node joins.
-const SITE_RETRIES: u32 = 20;
-const SITE_RETRY_INTERVAL: Duration = Duration::from_millis(500);
+const RETRIES: u32 = 20;
+const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 
-pub async fn set_node(global: &Global, node: String, site: Option<String>) -> Result<(), Problem> {
-    let done = match &site {
-        Some(site) => t!("done-site", node = node.as_str(), site = site.as_str()),
-        None => t!("done-no-site", node = node.as_str()),
-    };
-    set_site(global, &SiteParams { node, site }).await?;
-    show(global, &documents::done(), |_, _| format!("{done}\n"))
+/// A setting that is `None` stays as it is.
+pub async fn set_node(
+    global: &Global,
+    node: String,
+    site: Option<Option<String>>,
+    witness: Option<bool>,
+) -> Result<(), Problem> {
+    let mut done = Vec::new();
+    if let Some(witness) = witness {
+        set(global, method::NODE_SET_WITNESS, &WitnessParams { node: node.clone(), witness }).await?;
+        done.push(words::witness(&node, witness));
+    }
+    if let Some(site) = site {
+        done.push(match &site {
+            Some(site) => t!("done-site", node = node.as_str(), site = site.as_str()),
+            None => t!("done-no-site", node = node.as_str()),
+        });
+        set(global, method::NODE_SET_SITE, &SiteParams { node, site }).await?;
+    }
+    show(global, &documents::done(), |_, _| done.join("\n") + "\n")
 }
 
 /// Applies `--site` once this node is a member. Returns whether its site has changed.
 pub async fn set_own_site(global: &Global, node: &str, site: Option<&str>) -> Result<bool, Problem> {
     let Some(site) = site else { return Ok(false) };
     let params = SiteParams { node: node.to_owned(), site: Some(site.to_owned()) };
-    let mut outcome = set_site(global, &params).await;
-    for _ in 0..SITE_RETRIES {
-        if !outcome.as_ref().is_err_and(|it| it.is(ErrorCode::NoQuorum) || it.is(ErrorCode::Synchronising)) {
-            break;
-        }
-        tokio::time::sleep(SITE_RETRY_INTERVAL).await;
-        outcome = set_site(global, &params).await;
-    }
+    let outcome = set_after_join(global, method::NODE_SET_SITE, &params).await;
     outcome.inspect_err(|_| paint::err(&t!("site-not-set", node = node, site = site)))
 }
 
-async fn set_site(global: &Global, params: &SiteParams) -> Result<bool, Problem> {
-    match call(global, method::NODE_SET_SITE, params, CHANGE_TIMEOUT).await {
+/// An older member admits a node without that role. This then fails with the name of that member.
+pub async fn become_witness(global: &Global, node: &str) -> Result<(), Problem> {
+    let params = WitnessParams { node: node.to_owned(), witness: true };
+    let outcome = set_after_join(global, method::NODE_SET_WITNESS, &params).await;
+    outcome.map(drop).inspect_err(|_| paint::err(&t!("witness-not-set", node = node)))
+}
+
+async fn set_after_join(
+    global: &Global,
+    method: &'static str,
+    params: &impl Serialize,
+) -> Result<bool, Problem> {
+    for _ in 0..RETRIES {
+        match set(global, method, params).await {
+            Err(it) if it.is(ErrorCode::NoQuorum) || it.is(ErrorCode::Synchronising) => {}
+            outcome => return outcome,
+        }
+        tokio::time::sleep(RETRY_INTERVAL).await;
+    }
+    set(global, method, params).await
+}
+
+/// Returns whether the setting has changed.
+async fn set(global: &Global, method: &'static str, params: &impl Serialize) -> Result<bool, Problem> {
+    match call(global, method, params, CHANGE_TIMEOUT).await {
         Err(problem) if problem.is(ErrorCode::AlreadySo) => Ok(false),
         outcome => outcome.map(|_: Value| true),
     }

@@ -104,10 +104,14 @@ pub async fn join(global: &Global, args: JoinArgs) -> Result<(), Problem> {
         lan_ip: args.lan_ip,
         timeout_ms: Some(u64::try_from(args.timeout.as_millis()).unwrap_or(u64::MAX)),
         force: args.force,
+        witness: args.witness,
     };
     let done = request_join(global, &params).await?;
     if is_opened {
         firewall::complete();
+    }
+    if args.witness {
+        members::become_witness(global, &done.node).await?;
     }
     members::set_own_site(global, &done.node, args.site.as_deref()).await?;
     super::show(global, &done, show::joined)

@@ -4,7 +4,7 @@ use super::{App, Kind};
 use crate::text::t;
 
 /// The words of a command, in their order. The first match counts.
-const COMMANDS: [(&str, Kind); 21] = [
+const COMMANDS: [(&str, Kind); 22] = [
     ("failover --accept-loss", Kind::AcceptLoss),
     ("failover", Kind::Failover),
     ("firewall", Kind::Firewall),
@@ -12,6 +12,7 @@ const COMMANDS: [(&str, Kind); 21] = [
     ("mesh set-mtu", Kind::Mtu),
     ("mesh token", Kind::Token),
     ("node remove", Kind::Remove),
+    ("node set --witness", Kind::Witness),
     ("node set", Kind::Site),
     ("profile", Kind::Profile),
     ("qdevice setup", Kind::DeviceSet),

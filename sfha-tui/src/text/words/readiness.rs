@@ -29,6 +29,7 @@ pub fn why(reason: &Obstacle, name: Option<&str>) -> String {
         Obstacle::NoUnit => t!("lacks-unit", name = subject),
         Obstacle::StandbyUnit => t!("lacks-standby-unit", name = subject),
         Obstacle::Excluded => t!("lacks-permission"),
+        Obstacle::Witness => t!("role-witness"),
         Obstacle::NoDocker => t!("lacks-docker"),
         Obstacle::NoProject if name.is_none() => t!("project-no-compose"),
         Obstacle::NoProject => t!("lacks-project", name = subject),

@@ -55,7 +55,7 @@ impl Start {
     fn of_service(status: &ClusterStatus, service: &ServiceStatus, now: Timestamp) -> Self {
         let (name, unit) = (service.name.as_str(), super::unit(service));
         let plain = || t!("concern-service", name = name, state = super::service_phrase(service, status));
-        let mut able = status.nodes.iter().filter(|node| node.daemon && !node.standby).peekable();
+        let mut able = status.nodes.iter().filter(|node| node.is_in_service()).peekable();
         let is_missing = able.peek().is_some() && able.all(|node| service.without_unit.contains(&node.name));
         let problem = match service.state {
             _ if is_missing => Some(ResourceProblem::NoSuchUnit),

@@ -99,7 +99,7 @@ fn of_wait(waits: &WaitsFor, status: &ClusterStatus, depth: usize) -> Prospect {
         // The nodes that have the data are lost or on standby, unless a copy is starting.
         WaitCause::CurrentCopy => {
             let named = |name: &str| waits.name.iter().flat_map(|it| it.split(", ")).any(|it| it == name);
-            Prospect::coming_if(status.nodes.iter().any(|it| named(&it.name) && it.daemon && !it.standby))
+            Prospect::coming_if(status.nodes.iter().any(|it| named(&it.name) && it.is_in_service()))
         }
         WaitCause::Record => Prospect::coming_if(status.nodes.iter().all(|node| node.disk.is_none())),
         WaitCause::Dependency | WaitCause::Maintenance | WaitCause::FailureExpiry => Prospect::NeedsOperator,

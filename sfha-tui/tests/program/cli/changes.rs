@@ -15,6 +15,8 @@ fn changes_are_sent_as_the_protocol_wants_them() {
         ("mesh revoke k7f2", "mesh.revoke", json!({"name": "k7f2"})),
         ("node set node2 --site paris", "node.set-site", json!({"node": "node2", "site": "paris"})),
         ("node set node2 --no-site", "node.set-site", json!({"node": "node2", "site": null})),
+        ("node set node3 --witness", "node.set-witness", json!({"node": "node3", "witness": true})),
+        ("node set node3 --witness=no", "node.set-witness", json!({"node": "node3", "witness": false})),
         ("profile wan", "profile", json!({"name": "wan"})),
         ("vip announce", "vip.announce", json!({"names": []})),
         ("vip announce web blog", "vip.announce", json!({"names": ["blog", "web"]})),

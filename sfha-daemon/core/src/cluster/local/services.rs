@@ -287,7 +287,9 @@ impl Held {
     }
 
     pub(crate) fn local_checks(&self, cx: &GrantContext<'_>) -> BTreeSet<String> {
-        let here = |service: &Option<String>| service.as_ref().is_none_or(|name| self.runs_here(name));
+        let here = |service: &Option<String>| {
+            service.as_ref().map_or(!cx.state.is_witness(cx.me), |name| self.runs_here(name))
+        };
         let checks = cx.state.checks.iter().filter(|(_, check)| here(&check.service));
         checks.map(|(name, _)| name.clone()).collect()
     }
@@ -508,7 +510,10 @@ impl Local {
             checks.filter(|name| self.services.verdicts.contains_key(*name)).cloned().collect();
         if self.services.checked_revision != Some(cx.state.revision) {
             let is_void = |name: &&String| match cx.state.checks.get(*name) {
-                Some(check) => check.service.as_ref().is_some_and(|service| !self.held.runs_here(service)),
+                Some(check) => check
+                    .service
+                    .as_ref()
+                    .map_or(cx.state.is_witness(cx.me), |service| !self.held.runs_here(service)),
                 None => true,
             };
             void.extend(self.services.verdicts.keys().filter(is_void).cloned());

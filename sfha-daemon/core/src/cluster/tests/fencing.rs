@@ -431,7 +431,15 @@ fn a_node_that_was_added_and_never_came_is_not_fenced_and_nothing_waits_for_it()
         Command::AddInvite { id: invite(), public_key, ip: None, expires, endpoint: None, initiator: 1 },
     );
     let (name, public_key) = ("new".into(), "key".into());
-    let add = Command::AddNode { invite: invite(), name, public_key, endpoint: None, lan_address, now: 0 };
+    let add = Command::AddNode {
+        invite: invite(),
+        name,
+        public_key,
+        endpoint: None,
+        lan_address,
+        witness: false,
+        now: 0,
+    };
     lab.propose(1, 2, add);
     assert!(lab.applied(2), "{:?}", lab.answers);
     lab.pass(LONG * 3);

@@ -238,6 +238,7 @@ fn a_node_is_not_let_in_where_that_would_cost_quorum() {
         public_key: "key".into(),
         endpoint: None,
         lan_address: None,
+        witness: false,
         now: 0,
     };
     lab.propose(1, 1, command);

@@ -54,7 +54,7 @@ impl View<'_> {
     /// The verdict of placement, unless `detail` says more.
     fn obstacle(&self, name: &str, node: NodeId, detail: Found) -> Found {
         match self.ledger.obstacle(self.state, self.state.order(), name, node) {
-            Some(Obstacle::Excluded) => Some((Obstacle::Excluded, None)),
+            Some(meant @ (Obstacle::Excluded | Obstacle::Witness)) => Some((meant, None)),
             // The copies of a stopped service report no position.
             Some(Obstacle::NotInSync) if self.state.stopped.contains(name) => detail,
             Some(Obstacle::Failed) if self.state.services.contains_key(name) => {

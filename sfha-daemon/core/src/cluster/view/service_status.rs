@@ -21,8 +21,13 @@ impl View<'_> {
 
     pub(super) fn service_status(&self, name: &str, service: &Service) -> ServiceStatus {
         let named = |id: NodeId| self.state.node_name(id);
-        let without_unit: Vec<NodeId> =
-            self.state.nodes.keys().copied().filter(|id| self.ledger.lacks_unit(name, *id)).collect();
+        let without_unit: Vec<NodeId> = self
+            .state
+            .nodes
+            .keys()
+            .copied()
+            .filter(|id| self.ledger.lacks_unit(name, *id) && !self.state.is_witness(*id))
+            .collect();
         let mut problem = self.ledger.problems.get(name).cloned();
         let stopped = self.state.stopped.contains(name);
         let is_missing = without_unit.iter().any(|id| self.state.allows(name, *id)) && !service.is_database();
@@ -137,14 +142,14 @@ impl View<'_> {
 
     pub(super) fn health_statuses(&self) -> Vec<HealthStatus> {
         let check = |(name, check): (&String, &crate::config::resources::HealthCheck)| {
-            // The check of a service runs on its holder, any other check on every node.
+            // The check of a service runs on its holder, any other check on every node but the witnesses.
             let asked: Vec<NodeId> = match &check.service {
                 None => self
                     .membership
                     .daemons()
                     .iter()
                     .copied()
-                    .filter(|id| self.state.nodes.contains_key(id))
+                    .filter(|id| self.state.nodes.get(id).is_some_and(|node| !node.witness))
                     .collect(),
                 Some(service) => self.ledger.holder(service).into_iter().collect(),
             };

@@ -31,6 +31,7 @@ impl View<'_> {
             online: online.contains(id),
             daemon: daemons.contains(id) && online.contains(id),
             standby: node.standby,
+            witness: node.witness,
             leader: leader == Some(*id),
             address: node.address.to_string(),
             site: node.site.clone(),

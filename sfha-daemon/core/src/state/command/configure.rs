@@ -73,13 +73,13 @@ impl ClusterState {
         Ok(())
     }
 
-    /// Whether `only` of a resource lets that node have it.
+    /// Whether that node may have a resource: it is no witness, and `only` does not leave it out.
     #[must_use]
     pub fn allows(&self, name: &str, node: NodeId) -> bool {
         let only = self.vips.get(name).map(|vip| &vip.only).or_else(|| Some(&self.services.get(name)?.only));
         let is_named =
             |only: &Vec<String>| self.nodes.get(&node).is_some_and(|node| only.contains(&node.name));
-        only.is_none_or(|only| only.is_empty() || is_named(only))
+        !self.is_witness(node) && only.is_none_or(|only| only.is_empty() || is_named(only))
     }
 
     /// The command that adds a VIP for some nodes. [`Command::AddVip`] has no such field in any released version.

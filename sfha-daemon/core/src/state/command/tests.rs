@@ -103,6 +103,7 @@ fn without_a_mesh_a_node_keeps_its_own_address() {
         public_key: key.into(),
         endpoint: None,
         lan_address: address.map(|ip| ip.parse().unwrap()),
+        witness: false,
         now: 50,
     };
     state.apply(&invite("any", None)).unwrap();
@@ -142,6 +143,7 @@ fn an_invite_admits_one_key_once_before_it_expires() {
         public_key: key.into(),
         endpoint: None,
         lan_address: None,
+        witness: false,
         now,
     };
     assert_eq!(code(&mut state, &join("k2", 1)), ErrorCode::TokenUnknown);
@@ -193,6 +195,7 @@ fn the_name_and_address_of_a_removed_node_are_reused_but_not_its_id() {
             public_key: key.into(),
             endpoint: None,
             lan_address: None,
+            witness: false,
             now: 1,
         };
         state.apply(&add).unwrap();
@@ -265,6 +268,7 @@ fn command() -> impl Strategy<Value = Command> {
                 public_key: format!("k{key}"),
                 endpoint: None,
                 lan_address: None,
+                witness: false,
                 now,
             }
         }),

@@ -46,6 +46,11 @@ impl ClusterState {
         only: &[String],
         removed: &[String],
     ) -> Result<(), Failure> {
+        if !only.is_empty()
+            && only.iter().all(|name| self.node_id(name).is_some_and(|id| self.is_witness(id)))
+        {
+            return Err(invalid("only", &only.join(", "), "only-witnesses"));
+        }
         let mut named =
             prefer.iter().map(|name| ("prefer", name)).chain(only.iter().map(|name| ("only", name)));
         let unknown = named.find(|(_, name)| self.node_id(name).is_none() && !removed.contains(name));

@@ -14,6 +14,7 @@ fn node(name: &str, host: u8) -> Node {
     Node {
         priority: crate::config::resources::DEFAULT_PRIORITY,
         site: None,
+        witness: false,
         name: name.into(),
         address: [10, 100, 0, host].into(),
         public_key: Some(key(host)),
@@ -135,6 +136,7 @@ fn a_key_has_one_owner() {
             public_key: key(taken),
             endpoint: None,
             lan_address: None,
+            witness: false,
             now: 0,
         };
         assert_eq!(code(&mut state, &join), ErrorCode::AlreadyExists, "{taken}");
@@ -167,6 +169,7 @@ fn a_commit_deletes_the_nodes_open_invites() {
         public_key: key(3),
         endpoint: None,
         lan_address: None,
+        witness: false,
         now: 0,
     };
     for command in [join, prepare(9), confirm(9), commit(9)] {

@@ -80,6 +80,7 @@ fn a_token_is_valid_once_over_http() {
         by: None,
         round_trip_ms: None,
         format: None,
+        witness: false,
     };
     let (_root, mut node) = node();
     runs_old(&node, &[]);

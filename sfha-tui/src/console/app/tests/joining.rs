@@ -128,7 +128,7 @@ fn a_daemon_that_does_not_start_ends_the_wizard() {
     let mut app = without_a_daemon();
     begin(&mut app, Kind::Join);
     write(&mut app, "sfha-join://abc");
-    (0..4).for_each(|_| drop(press(&mut app, Msg::Next)));
+    (0..5).for_each(|_| drop(press(&mut app, Msg::Next)));
     assert!(matches!(stage(&app), Stage::Running { tag: None, .. }));
     let refused = Failure::new(ErrorCode::NotPermitted).with("user", "alice");
     app.update(Msg::UnitAnswer(UnitAction::Start, Err(refused.into())));

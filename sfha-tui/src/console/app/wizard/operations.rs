@@ -118,6 +118,7 @@ operations! {
         Token: token::OPERATION,
         Revoke: members::REVOKE,
         Site: members::SITE,
+        Witness: members::WITNESS,
         Remove: remove::OPERATION,
         Leave: members::LEAVE,
     }

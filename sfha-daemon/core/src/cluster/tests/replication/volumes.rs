@@ -169,3 +169,32 @@ fn a_node_without_a_copy_is_only_chosen_in_a_cluster_from_a_backup() {
         assert_eq!(lab.code(2), refusal);
     }
 }
+
+#[test]
+fn a_witness_gets_no_copy_and_no_resource_but_its_vote_counts() {
+    let mut lab = Lab::new(3);
+    lab.propose(2, 1, Command::SetWitness { node: 1, witness: true });
+    lab.done.clear();
+    lab.propose(1, 2, add(application("/srv/a")));
+    lab.pass(10_000);
+    let shown = lab.nodes[&1].status();
+    assert_eq!((in_sync(&lab), shown.leader.as_deref()), ("n2 n3".into(), Some("n2")));
+    assert_eq!(shown.services[0].not_ready[0].reason, Obstacle::Witness);
+    keep(&mut lab, &[1, 3]);
+    assert_eq!(["a", "b", "db"].map(|name| lab.holders(name)), [[3]; 3]);
+    assert!(!lab.done.iter().any(|it| it.starts_with("1 ")), "{:?}", lab.done);
+}
+
+#[test]
+fn a_node_that_is_needed_does_not_become_a_witness() {
+    let mut lab = lab(application("/srv/a"));
+    configure(&mut lab, 2, |it| it.vips.get_mut("b").unwrap().only = vec!["n3".into()]);
+    for (node, expected) in [(2, "witness-primary"), (3, "witness-needed")] {
+        lab.propose(1, 10 + u64::from(node), Command::SetWitness { node, witness: true });
+        assert_eq!(reason(&lab, 10 + u64::from(node)), expected);
+    }
+    lab.propose(1, 3, Command::SetWitness { node: 1, witness: true });
+    configure(&mut lab, 4, |it| it.vips.get_mut("b").unwrap().only = vec!["n1".into()]);
+    assert_eq!((reason(&lab, 4), in_sync(&lab)), ("only-witnesses", "n2 n3".into()));
+    assert_eq!(lab.nodes[&1].state().format, 5);
+}

@@ -14,7 +14,7 @@ pub static OPERATION: Operation = Operation {
     offered: |app| app.feed.cluster().is_some_and(|status| status.nodes.len() > 1),
     fields: |app, target| {
         let mut choices = vec![Choice { value: None, label: t!("choice-best") }];
-        choices.extend(nodes(app, |node| node.online && node.daemon && !node.standby));
+        choices.extend(nodes(app, |node| node.is_in_service()));
         let mut fields = target_field(t!("field-to"), choices, target);
         let (label, hint) = (t!("field-resources"), t!("hint-choice"));
         fields.push(Field::choice(Name::Resources, label, hint, resources(app), selected(app).as_deref()));

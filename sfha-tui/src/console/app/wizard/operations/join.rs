@@ -16,6 +16,7 @@ pub static OPERATION: Operation = Operation {
             Field::text(Name::Token, t!("field-token"), t!("hint-token")),
             Field::text(Name::Here, t!("field-node-name"), t!("hint-node-name")).optional(),
             Field::text(Name::Endpoint, t!("field-endpoint"), t!("hint-join-endpoint")).optional(),
+            members::role_field(false),
         ]
     },
     plan: |_, _| vec![(Tone::Plain, t!("plan-join")), (Tone::Plain, t!("plan-enable"))],
@@ -27,6 +28,7 @@ pub static OPERATION: Operation = Operation {
             lan_ip: None,
             timeout_ms: None,
             force: false,
+            witness: wizard.value(Name::Switch).is_some(),
         };
         call(method::JOIN, params)
     },

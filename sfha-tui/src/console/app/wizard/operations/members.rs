@@ -1,7 +1,7 @@
 //! Which nodes belong to the cluster, where they are, and how soon one counts as lost.
 
 use sfha_proto::mesh::TokenListed;
-use sfha_proto::message::SiteParams;
+use sfha_proto::message::{SiteParams, WitnessParams};
 
 use super::*;
 use crate::jobs::leave;
@@ -66,6 +66,27 @@ pub static SITE: Operation = Operation {
     ..Operation::DEFAULT
 };
 
+pub static WITNESS: Operation = Operation {
+    title: |_| t!("wizard-witness"),
+    about: |_| t!("about-witness"),
+    closes_when_done: true,
+    target: SITE.target,
+    fields: |app, target| {
+        let mut fields = node_field(app, target, |_, _| true);
+        let mut nodes = app.feed.status.iter().flat_map(|status| &status.nodes);
+        fields.push(role_field(!nodes.any(|it| it.witness && Some(&it.name) == fields[0].value().as_ref())));
+        fields
+    },
+    edited: App::ask_again,
+    plan: |_, wizard| vec![(Tone::Plain, role(wizard))],
+    request: |_, wizard| {
+        let (node, witness) = (wizard.text(Name::Target), wizard.value(Name::Switch).is_some());
+        call(method::NODE_SET_WITNESS, WitnessParams { node, witness })
+    },
+    outcome: |wizard, _| vec![role(wizard)],
+    ..Operation::DEFAULT
+};
+
 pub static PROFILE: Operation = Operation {
     title: |_| t!("wizard-profile"),
     about: |_| t!("about-profile"),
@@ -117,4 +138,18 @@ fn site(wizard: &Wizard) -> String {
         Some(site) => t!("done-site", node = wizard.text(Name::Target), site = site),
         None => t!("done-no-site", node = wizard.text(Name::Target)),
     }
+}
+
+pub fn role_field(is_witness: bool) -> Field {
+    switch(
+        Name::Switch,
+        t!("field-role"),
+        t!("about-witness"),
+        [t!("role-witness"), t!("role-server")],
+        is_witness,
+    )
+}
+
+fn role(wizard: &Wizard) -> String {
+    words::witness(&wizard.text(Name::Target), wizard.value(Name::Switch).is_some())
 }
