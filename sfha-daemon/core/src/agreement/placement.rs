@@ -141,6 +141,14 @@ impl Constraints {
         chain.map_or(&[], Vec::as_slice)
     }
 
+    /// A resource, all that it needs, and all that needs it. Unlike its chain, it lacks what only needs the same things.
+    #[must_use]
+    pub fn ordered_with<'a>(&'a self, name: &'a str) -> BTreeSet<&'a str> {
+        let mut all = reachable(&self.firsts, name);
+        all.append(&mut reachable(&self.thens, name));
+        all
+    }
+
     /// Groups of colocated resources, the leading one first. Every resource is in one group.
     pub fn groups(&self) -> impl Iterator<Item = &Vec<String>> {
         self.areas.iter().flatten()
@@ -284,6 +292,17 @@ impl Plan {
         }
         changed
     }
+}
+
+/// Includes the start.
+fn reachable<'a>(edges: &'a BTreeMap<String, Vec<String>>, start: &'a str) -> BTreeSet<&'a str> {
+    let (mut seen, mut next) = (BTreeSet::new(), vec![start]);
+    while let Some(name) = next.pop() {
+        if seen.insert(name) {
+            next.extend(edges.get(name).into_iter().flatten().map(String::as_str));
+        }
+    }
+    seen
 }
 
 /// The number of the list that contains each name.

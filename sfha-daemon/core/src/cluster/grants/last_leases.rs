@@ -108,7 +108,7 @@ impl Grants {
         }
     }
 
-    /// How much longer than an address a service may run on a missing node, if the guard covered its whole chain.
+    /// How much longer than an address a service may run on a missing node, if the guard covered all that is ordered with it.
     pub(super) fn remembered_delay(&self, cx: &GroupContext<'_>, name: &str) -> Option<Duration> {
         if !self.has_seen_last_runs(cx) {
             return None;
@@ -117,7 +117,7 @@ impl Grants {
         if cx.membership.missing_nodes(cx).iter().any(|node| cx.membership.group.is_online(*node)) {
             return None;
         }
-        let chain = cx.state.order().chain(name).iter().map(String::as_str).chain([name]);
+        let chain = cx.state.order().ordered_with(name).into_iter();
         let mut services = chain.filter_map(|name| cx.state.services.get(name));
         let longest = services.try_fold(0, |longest, service| {
             Some(service.cut_off_timeout_ms.max(longest).max(*self.last_leases.common.get(&service.unit)?))

@@ -10,12 +10,12 @@ use crate::time::Time;
 use crate::timing::GUARD_MARGIN;
 
 impl Grants {
-    /// When a service that the guard of its lost holder covers may be taken: once this is true of everything in its
-    /// chain on lost nodes, since a service runs with those that it depends on.
+    /// When a service that the guard of its lost holder covers may be taken: once this is true of everything on lost
+    /// nodes that it needs or that needs it.
     pub(super) fn guarded_takeover_at(&self, cx: &GroupContext<'_>, name: &str) -> Option<Time> {
         let holder = self.lost_holder(name)?;
         self.lease_on(cx, name, holder)?;
-        let chain = cx.state.order().chain(name).iter().map(String::as_str).chain([name]);
+        let chain = cx.state.order().ordered_with(name).into_iter();
         let lost = chain.filter_map(|name| Some((name, self.lost_holder(name)?)));
         lost.map(|(name, holder)| self.ended_at(cx, name, holder)).max()
     }

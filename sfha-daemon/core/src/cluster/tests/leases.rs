@@ -167,3 +167,14 @@ fn what_others_depend_on_is_stopped_before_the_guard_ends_it() {
     lab.pass(1);
     assert!(lab.done.contains(&"1 stop db".to_owned()));
 }
+
+#[test]
+fn services_that_only_share_a_vip_do_not_wait_for_each_other() {
+    let mut lab = super::services::lab(|configured| {
+        for service in configured.services.values_mut() {
+            (service.with, service.stop_timeout_ms) = (vec!["a".into()], STOP);
+        }
+    });
+    guard(&mut lab, 1, &["web"], Some(LEASE));
+    assert_eq!(waits(&mut lab, &[1], &["web", "db"]), [NODE_LOST + LEASE + MARGIN, LONG]);
+}
