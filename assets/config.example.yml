@@ -107,6 +107,7 @@ services:
     # folder: /srv/wiki
     # Only for compose: each node has its own volumes, and that is meant.
     # local_data: true
+    # exclude: [/mnt/media]
     # Default: the name of the service. ".service" can be omitted.
     unit: nginx.service
     # A unit that runs on all other nodes. Not for the replica of a database:

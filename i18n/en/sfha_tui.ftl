@@ -628,7 +628,9 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [volume-unit] --replicate is for a Compose project or a plain unit. This service has copies of its own.
         [volume-folders] name 1 to 64 folders, such as --replicate /var/lib/gitea,/etc/gitea.
         [volume-folder] it must be the absolute path of an existing folder of the application, not one of the system. In a Compose file, mount such a folder read-only.
-        [volume-nested] this folder, or one above it, is replicated already.
+        [exclude] name the absolute path of a folder that a Compose project mounts.
+        [exclude-replicated] this folder is inside a replicated folder. To leave it out, move it elsewhere and mount it from there.
+        [volume-nested] this folder, or one above it, is replicated already. To use it, give this service --with and the name of the service that replicates it.
         [volume-dropped] a folder cannot leave its volume. Remove the service, then add it again.
         [volume-size] use a size (--size) of 512M to 16T, and at least a quarter more than the data.
         [volume-shrinks] a volume cannot shrink. Give its total size, at least that in: sfha volume list
@@ -1313,6 +1315,7 @@ arg-service-start-timeout = Start timeout [if new: 30s]
 arg-service-stop-timeout = Stop timeout, before SIGKILL [if new: 20s]
 arg-service-parameter = Parameter of the agent or driver, not secret
 arg-service-cut-off-timeout = Time before SIGKILL on a node cut off [if new: 1500ms]
+arg-exclude = Folders that stay on each node, and are not replicated
 arg-service-local-data = Compose: each node is meant to have its own data
 arg-service-replicate = Replicate these folders; Compose: also all of the project's
 arg-service-max-lag = Age up to which a copy takes over (default: 2min)
@@ -1467,7 +1470,7 @@ not-ready-remedy = { $reason ->
         [no-path] Copy it to that node.
         [other-docker-root] Give Docker the same data-root on all nodes.
         [name-taken] Set another COMPOSE_PROJECT_NAME in the .env file of one of them.
-        [local-data] Replicate that data (--replicate, or “replicas.folders”), or put it on shared storage. If each node is meant to have its own, set “local_data: true” in config.yml.
+        [local-data] Replicate that data (--replicate, or “replicas.folders”), or put it on shared storage. If each node is meant to have its own, use --exclude or --local-data with sfha service set.
         [not-in-sync] If it does not catch up, see its log there.
         [replay-late] If this lasts, look for a long query or a paused replay there.
         [other-settings] Use the same on all nodes (PostgreSQL: pg_hba.conf, pg_ident.conf; a volume: the UIDs), then reload.
@@ -2176,6 +2179,7 @@ setting-name = { $field ->
         [label] label
         [unit] unit
         [standby_unit] standby unit
+        [exclude] excluded folders
         [local_data] local data
         [critical] failover on failure
         [restarts] restarts
@@ -2580,6 +2584,8 @@ field-data = Data
 hint-protect-data = Choose with ← →. Replicated files follow the service; a failure loses their last seconds.
 hint-protect-few-nodes = Choose with ← →. Replicating files takes three nodes.
 field-folders = Folders
+field-exclude = Excluded folders
+hint-exclude = Each node keeps its own files in these folders. Separate them with commas.
 field-more-folders = More folders
 hint-folders = The folders to replicate, separated by commas.
 field-size = Size
@@ -3754,6 +3760,8 @@ plan-redis = Its replication is asynchronous: a failure can lose the last writes
 plan-copies = On { $nodes }, { $unit } is stopped and replaced by a copy. The data there is moved aside (*.sfha-old-DATE), now and whenever a new copy is needed.
 plan-unlogged = These unlogged tables will be emptied, now and at each restart or move: { $names }
     To keep one, first run: ALTER TABLE … SET LOGGED
+plan-lenders = { $name } uses folders that are replicated with { $names }. It only runs while these services run, and on their node.
+plan-not-replicable = { $name } writes to { $names }, which sfha cannot replicate: a disk of its own, or a folder of the system. If the project may run without these files on another node, use --exclude.
 plan-local-data = This data stays on one node, so a takeover would start without it: { $names }
     Use --replicate, or shared storage. If that is meant, use --local-data, or “local_data: true” in config.yml.
 plan-local-data-meant = Each node has its own: { $names }

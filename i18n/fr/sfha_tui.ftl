@@ -644,7 +644,9 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [volume-unit] --replicate concerne un projet Compose ou une unité ordinaire. Ce service a déjà ses propres copies.
         [volume-folders] indiquez de 1 à 64 dossiers, par exemple --replicate /var/lib/gitea,/etc/gitea.
         [volume-folder] il faut le chemin absolu d’un dossier existant de l’application, et non du système. Dans un fichier Compose, montez un tel dossier en lecture seule.
-        [volume-nested] ce dossier, ou un dossier parent, est déjà répliqué.
+        [exclude] indiquez le chemin absolu d’un dossier monté par un projet Compose.
+        [exclude-replicated] ce dossier se trouve dans un dossier répliqué. Pour l’exclure, déplacez-le et montez-le depuis son nouvel emplacement.
+        [volume-nested] ce dossier, ou un dossier parent, est déjà répliqué. Pour l’utiliser, associez ce service (--with) à celui qui le réplique.
         [volume-dropped] un dossier ne peut pas quitter son volume. Retirez le service, puis ajoutez-le de nouveau.
         [volume-size] indiquez une taille (--size) de 512M à 16T, qui dépasse d’au moins un quart celle des données.
         [volume-shrinks] un volume ne peut pas rétrécir. Indiquez sa taille totale, au moins celle qu’affiche : sfha volume list
@@ -1329,6 +1331,7 @@ arg-service-start-timeout = Délai maximal de démarrage [à l’ajout : 30s]
 arg-service-stop-timeout = Délai maximal d’arrêt, avant SIGKILL [à l’ajout : 20s]
 arg-service-parameter = Paramètre de l’agent ou du pilote, non secret
 arg-service-cut-off-timeout = Délai avant SIGKILL sur un nœud isolé [à l’ajout : 1500ms]
+arg-exclude = Dossiers qui restent propres à chaque nœud, sans réplication
 arg-service-local-data = Compose : accepter des données propres à chaque nœud
 arg-service-replicate = Répliquer ces dossiers ; Compose : aussi tous ceux du projet
 arg-service-max-lag = Retard maximal d’une copie qui prend le relais (défaut : 2min)
@@ -1480,7 +1483,7 @@ not-ready-remedy = { $reason ->
         [no-path] Copiez-le sur ce nœud.
         [other-docker-root] Donnez à Docker le même data-root sur tous les nœuds.
         [name-taken] Donnez un autre COMPOSE_PROJECT_NAME dans le fichier .env de l’un des deux.
-        [local-data] Répliquez ces données (--replicate, ou replicas.folders), ou placez-les sur un stockage partagé. Si chaque nœud doit avoir les siennes, mettez local_data à true dans config.yml.
+        [local-data] Répliquez ces données (--replicate, ou replicas.folders), ou placez-les sur un stockage partagé. Si chaque nœud doit avoir les siennes, passez --exclude ou --local-data à sfha service set.
         [not-in-sync] Si le retard persiste, consultez son journal sur ce nœud.
         [replay-late] Si cela dure, cherchez sur ce nœud une requête longue ou un rejeu suspendu.
         [other-settings] Alignez-les sur tous les nœuds (PostgreSQL : pg_hba.conf, pg_ident.conf ; volume : les UID), puis rechargez.
@@ -2190,6 +2193,7 @@ setting-name = { $field ->
         [label] étiquette
         [unit] unité
         [standby_unit] unité de secours
+        [exclude] dossiers exclus
         [local_data] données locales
         [critical] bascule sur échec
         [restarts] redémarrages
@@ -2594,6 +2598,8 @@ field-data = Données
 hint-protect-data = Choisissez avec ← →. Les fichiers répliqués suivent le service ; une panne en perd les dernières secondes.
 hint-protect-few-nodes = Choisissez avec ← →. La réplication des fichiers exige trois nœuds.
 field-folders = Dossiers
+field-exclude = Dossiers exclus
+hint-exclude = Chaque nœud y garde ses propres fichiers. Séparez les dossiers par des virgules.
 field-more-folders = Dossiers à ajouter
 hint-folders = Les dossiers à répliquer, séparés par des virgules.
 field-size = Taille
@@ -3769,6 +3775,8 @@ plan-redis = Sa réplication est asynchrone : une panne peut faire perdre les d
 plan-copies = Sur { $nodes }, { $unit } est arrêté et remplacé par une copie. Les données en place sont mises de côté (*.sfha-old-DATE), maintenant et à chaque nouvelle copie.
 plan-unlogged = Ces tables non journalisées seront vidées, maintenant et à chaque redémarrage ou bascule : { $names }
     Pour en conserver une, lancez d’abord : ALTER TABLE … SET LOGGED
+plan-lenders = { $name } utilise des dossiers répliqués avec { $names }. Il ne tourne que si ces services tournent, et sur leur nœud.
+plan-not-replicable = { $name } écrit dans { $names }, que sfha ne peut pas répliquer (disque distinct ou dossier système). Si le projet peut tourner sans ces fichiers sur un autre nœud, utilisez --exclude.
 plan-local-data = Ces données restent sur un seul nœud ; une reprise se ferait sans elles : { $names }
     Utilisez --replicate, ou un stockage partagé. Si c’est voulu : --local-data, ou local_data à true dans config.yml.
 plan-local-data-meant = Données propres à chaque nœud : { $names }

@@ -93,6 +93,8 @@ pub enum Feature {
     UnorderedFencings,
     /// A node can be a witness, which holds nothing.
     Witnesses,
+    /// `exclude` of a Compose project, and projects that use the volume of another service.
+    SharedFolders,
 }
 
 impl Feature {
@@ -139,6 +141,7 @@ impl Feature {
             | Self::UnorderedFencings
             | Self::NamedEndpoints
             | Self::Witnesses
+            | Self::SharedFolders
             | Self::CautiousReturn => Release::V0_5,
         }
     }

@@ -438,6 +438,9 @@ pub struct ServiceChecked {
     pub unlogged_tables: Vec<String>,
     /// The volumes and folders of a Compose project that stay on one node.
     pub local_data: Vec<String>,
+    /// The services whose volumes have folders of that project. It goes with them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub lenders: Vec<String>,
     /// A file or folder through which a user other than root can change what that project runs.
     pub writable_by_others: Option<String>,
     /// A mount through which its own containers can change that.

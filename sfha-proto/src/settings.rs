@@ -55,6 +55,9 @@ pub struct ServiceSettings {
     pub async_nodes: Option<Vec<String>>,
     /// Each node has its own volumes and folders of a Compose project, and that is meant.
     pub local_data: Option<bool>,
+    /// The same for these folders only.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub exclude: Option<Vec<String>>,
     /// The folders of its volume. A request adds to them.
     pub folders: Option<Vec<String>>,
     pub size_bytes: Option<u64>,

@@ -48,6 +48,7 @@ pub mod operation;
 pub mod own_endpoint;
 pub mod rotation;
 pub mod secrets;
+pub mod sharing;
 pub mod token;
 mod witness;
 

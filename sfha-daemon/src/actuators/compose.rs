@@ -17,7 +17,9 @@ use std::time::Duration;
 use sfha_core::config::ServiceKind;
 use sfha_core::config::compose::Location;
 use sfha_core::config::resources::{Service, default_start_timeout_ms};
+use sfha_core::config::volume::HOME;
 use sfha_core::refusal::invalid;
+use sfha_core::state::sharing::Files;
 use sfha_proto::{ErrorCode, Failure};
 use tokio::time::Instant;
 use tracing::warn;
@@ -50,7 +52,7 @@ mod version;
 mod watched;
 mod yaml;
 
-pub use data::Place;
+pub use data::Data;
 use inputs::Inputs;
 pub(crate) use inputs::{content, variables};
 use model::{Model, Unread};
@@ -67,6 +69,13 @@ const KILL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// How long the stop of a project that sfha has started waits for Docker's list of containers.
 const LIST_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// A file of sfha about a project that travels with the project's files. Several projects may be in one volume.
+fn file_in_volume(stem: &str, name: &str, files: &Files) -> Option<PathBuf> {
+    let volume = files.volume.as_ref()?;
+    let file = if volume == name { format!("{stem}.json") } else { format!("{stem}.{name}.json") };
+    Some([HOME, volume, "live", &file].iter().collect())
+}
 
 /// The project of a service.
 #[derive(Debug, Clone)]
@@ -113,10 +122,10 @@ impl Project {
     ///
     /// # Errors
     /// `invalid-parameter`: Compose cannot read it.
-    pub async fn local_data(&self) -> Result<Vec<String>, Failure> {
+    pub async fn local_data(&self, excluded: &[String]) -> Result<Vec<String>, Failure> {
         let model = self.checked_model().await?;
         let stores = async { data::stores(&model, &docker::info().await?, &[]).await };
-        Ok(data::left_behind(&stores.await.unwrap_or_default(), &[]))
+        Ok(data::left_behind(&stores.await.unwrap_or_default(), &[], excluded))
     }
 
     /// Compose only reads the project again if it may have changed.
@@ -181,22 +190,23 @@ impl Project {
     }
 
     /// Passes the settings of its service to the unit. Returns the start timeout: the project's, unless the service has its own.
-    pub async fn prepare_start(&self, name: &str, service: &Service) -> Duration {
+    pub async fn prepare_start(&self, name: &str, service: &Service, files: &Files) -> Duration {
         let mut start_timeout = Duration::from_millis(service.start_timeout_ms);
         if service.start_timeout_ms == default_start_timeout_ms()
             && let Ok(Ok(model)) = tokio::time::timeout(start_timeout, self.model()).await
         {
             start_timeout = plan::start_timeout(&model);
         }
-        let (stop_timeout, replicated) =
-            (Duration::from_millis(service.stop_timeout_ms), service.replicated_folders().to_vec());
-        let approval_file = Some(self.approval_file(name, service));
-        let hosts_file = service.volume().map(|_| unreplicated::hosts_file(name));
-        let local_data = service.local_data;
-        self.note(
-            Note::Settings,
-            &Settings { start_timeout, stop_timeout, replicated, approval_file, hosts_file, local_data },
-        );
+        let settings = Settings {
+            start_timeout,
+            stop_timeout: Duration::from_millis(service.stop_timeout_ms),
+            replicated: files.replicated.clone(),
+            approval_file: Some(self.approval_file(name, files)),
+            hosts_file: file_in_volume("sfha-unreplicated", name, files),
+            local_data: service.local_data,
+            excluded: service.exclude.clone(),
+        };
+        self.note(Note::Settings, &settings);
         start_timeout
     }
 

@@ -22,6 +22,7 @@ use std::time::{Duration, SystemTime};
 use sfha_core::config::resources::Service;
 use sfha_core::config::{ServiceKind, is_probed};
 use sfha_core::driver::{Context, Step};
+use sfha_core::state::sharing::Files;
 use sfha_core::{ActionId, ClusterState, Event};
 use sfha_proto::status::ResourceProblem;
 use tokio::sync::{mpsc, watch};
@@ -153,6 +154,11 @@ impl Services {
         self.leases.end_all();
     }
 
+    /// Tells the next start of a service which files follow it.
+    pub fn set_files(&self, name: &str, files: Files) {
+        *lock(&self.task(name).0.files) = files;
+    }
+
     /// Starts a service. The action finishes when its unit is active.
     pub fn start(&self, id: ActionId, name: String, service: Service) {
         self.send(name, id, Job::Start, service);
@@ -215,6 +221,7 @@ impl Services {
                 events: self.events.clone(),
                 driver: Arc::new(Driver::new(name.to_owned(), self.systemd.clone(), self.secret.clone())),
                 step: Arc::default(),
+                files: Arc::default(),
             };
             tokio::spawn(task.clone().run(queue));
             (task, requests)
@@ -234,6 +241,7 @@ struct Task {
     /// Only used for a replicated service, like the step that runs on its copy.
     driver: Arc<Driver>,
     step: Arc<Mutex<Option<AbortHandle>>>,
+    files: Arc<Mutex<Files>>,
 }
 
 impl Task {
@@ -332,8 +340,9 @@ impl Task {
     }
 
     async fn start(&self, service: &Service, ends: u64) -> Result<(), ResourceProblem> {
+        let files = lock(&self.files).clone();
         let limit = match Project::of(&service.unit) {
-            Some(project) => project.prepare_start(&self.name, service).await,
+            Some(project) => project.prepare_start(&self.name, service, &files).await,
             None => Duration::from_millis(service.start_timeout_ms),
         };
         self.list_and_lease(service, ends).await?;

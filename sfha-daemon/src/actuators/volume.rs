@@ -81,7 +81,7 @@ pub(crate) fn settings_of(service: &Service) -> Option<Settings> {
 /// Where the anonymous volumes of a project have been so far.
 pub(crate) async fn origins(service: &Service) -> Option<BTreeMap<String, String>> {
     let Some(project) = Project::of(&service.unit) else { return Some(BTreeMap::new()) };
-    Some(project.data().await.ok()?.into_iter().filter_map(|it| Some((it.path, it.origin?))).collect())
+    Some(project.data().await.ok()?.origins)
 }
 
 /// This node's copy of the files of a service.

@@ -3,16 +3,18 @@
 use sfha_config::settings;
 use sfha_core::config::replicas::{Driver, Replicas};
 use sfha_core::config::resources::{HealthCheck, Service};
+use sfha_core::config::volume::is_inside;
 use sfha_core::config::{compose, ocf};
 use sfha_core::refusal::invalid;
 use sfha_core::state::Node;
+use sfha_core::state::sharing::Limits;
 use sfha_core::{ClusterState, Command, unit};
 use sfha_proto::message::{ServiceAddParams, ServiceChecked};
 use sfha_proto::{ErrorCode, Failure};
 
 use super::examine::{examine, last_primary, not_replicable};
 use super::volume_requests;
-use crate::actuators::compose::Project;
+use crate::actuators::compose::{Data, Project};
 use crate::actuators::driver;
 use crate::actuators::ocf::Described;
 use crate::lifecycle::runtime::Runtime;
@@ -29,13 +31,24 @@ pub async fn check(runtime: &Runtime, params: ServiceAddParams) -> Result<Servic
 pub async fn plan(
     runtime: &Runtime,
     state: &ClusterState,
-    params: ServiceAddParams,
+    mut params: ServiceAddParams,
 ) -> Result<(Command, ServiceChecked), Failure> {
     let (name, here) = (params.name.as_str(), state.nodes.get(&runtime.node.me).ok_or(ErrorCode::NoDaemon)?);
     let Defaults { mut service, monitor, mut found } = Defaults::of(&params, here).await?;
     if let Some(asked) = &params.replicate {
-        service.replicas = Some(Box::new(volume_requests::new_volume(here, &service.unit, asked).await?));
-        found.local_data.clear();
+        let mut folders = Vec::new();
+        if let Some(project) = Project::of(&service.unit) {
+            let Data { paths, of_node, mounts, .. } = project.data().await?;
+            let excluded = params.settings.exclude.as_deref().unwrap_or_default();
+            let limits = Limits { state, mounts: &mounts, excluded };
+            (folders, found.local_data) = (limits.folders(&paths), limits.left_behind(&paths));
+            found.local_data.extend(of_node.into_iter().filter(|it| !is_inside(it, excluded)));
+            found.lenders.extend(state.lenders(&paths).map(|(lender, _)| lender.clone()));
+            params.settings.with.get_or_insert_default().extend(found.lenders.clone());
+        }
+        if !(folders.is_empty() && asked.folders.is_empty()) || found.lenders.is_empty() {
+            service.replicas = Some(Box::new(volume_requests::new_volume(here, folders, asked).await?));
+        }
     }
     if service.replicas.is_some() {
         found.last_holder = last_primary(runtime, name).filter(|it| *it != here.name);
@@ -45,6 +58,7 @@ pub async fn plan(
     state.after(&command)?;
     let mut survey = None;
     if let Command::AddService { service, .. } = &mut command
+        && service.volume().is_some()
         && params.replicate.is_some_and(|it| it.size_bytes.is_none())
     {
         survey = Some(volume_requests::choose_size(runtime, name, service).await?);
@@ -74,7 +88,7 @@ impl Defaults {
         } else if has_async_copies && params.replicate.is_none() {
             Err(refused("async-unit"))
         } else if let Some(folder) = folder {
-            Self::of_project(folder).await
+            Self::of_project(folder, asked.exclude.as_deref().unwrap_or_default()).await
         } else if let Some(agent) = ocf::agent_name(&params.unit) {
             Self::of_agent(&params.name, agent).await
         } else {
@@ -93,12 +107,12 @@ impl Defaults {
         Ok(Self { monitor: Some(described.monitor(name)), ..new })
     }
 
-    async fn of_project(folder: &str) -> Result<Self, Failure> {
+    async fn of_project(folder: &str, excluded: &[String]) -> Result<Self, Failure> {
         let unit = compose::unit(folder).ok_or_else(|| invalid("folder", folder, "project-path"))?;
         let project = Project::of(&unit).ok_or_else(|| invalid("folder", folder, "project"))?;
         let mut new = Self::of_unit(&unit);
         project.suggest_timeouts(&mut new.service).await?;
-        new.found.local_data = project.local_data().await?;
+        new.found.local_data = project.local_data(excluded).await?;
         new.found.writable_by_containers = project.writable_by_containers().await;
         let writable = tokio::task::spawn_blocking(move || project.writable_by_others()).await;
         new.found.writable_by_others = writable.ok().flatten().map(|path| path.display().to_string());

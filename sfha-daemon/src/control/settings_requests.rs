@@ -91,7 +91,8 @@ async fn send_file(
 pub async fn set_service(runtime: &Runtime, params: SetParams<ServiceSettings>) -> Result<Applied, Failure> {
     let SetParams { name, settings: mut asked, dry_run } = params;
     if let Some(folders) = &asked.folders {
-        asked.folders = Some(volume_requests::new_folders(runtime, &name, folders).await?);
+        asked.folders =
+            Some(volume_requests::new_folders(runtime, &name, folders, asked.exclude.as_deref()).await?);
     }
     change(runtime, dry_run, |it| settings::set_service(it, &name, &asked)).await
 }

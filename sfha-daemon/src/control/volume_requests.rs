@@ -13,6 +13,7 @@ use sfha_core::config::volume::{HOME, Size, Volume};
 use sfha_core::driver::Answer;
 use sfha_core::refusal::invalid;
 use sfha_core::state::Node;
+use sfha_core::state::sharing::Limits;
 use sfha_core::{ClusterState, NodeId};
 use sfha_drivers::volume::{Content, Request, Survey, Unfit, first_unrestored};
 use sfha_proto::compat::Feature;
@@ -34,13 +35,11 @@ const FLUSH_MS: u64 = 10_000;
 
 const REPORT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The volume of a new service, with the named folders and those of its Compose project.
-pub async fn new_volume(source: &Node, unit: &str, asked: &Replicate) -> Result<Replicas, Failure> {
+/// The volume of a new service, with the `folders` of its Compose project and those that are named.
+pub async fn new_volume(source: &Node, folders: Vec<String>, asked: &Replicate) -> Result<Replicas, Failure> {
     let mut replicas = Replicas { source: Some(source.name.clone()), ..Replicas::new(Driver::Volume) };
     let volume = &mut replicas.volume;
-    if let Some(project) = Project::of(unit) {
-        volume.folders.extend(project.data().await?.into_iter().map(|it| it.path));
-    }
+    volume.folders = folders;
     for folder in &asked.folders {
         let path = resolve(folder).await?;
         if !volume.folders.iter().any(|it| Path::new(&path).starts_with(it)) {
@@ -70,13 +69,19 @@ async fn origins(service: &Service) -> Vec<String> {
 }
 
 /// The folders that a volume does not have yet. If none is named, those of its Compose project.
-pub async fn new_folders(runtime: &Runtime, name: &str, named: &[String]) -> Result<Vec<String>, Failure> {
+pub async fn new_folders(
+    runtime: &Runtime,
+    name: &str,
+    named: &[String],
+    excluded: Option<&[String]>,
+) -> Result<Vec<String>, Failure> {
     let (state, mut folders) = (runtime.core.state(), named.to_vec());
     let Some(service) = state.services.get(name).filter(|it| it.volume().is_some()) else {
         return Ok(folders);
     };
     if let Some(project) = Project::of(&service.unit).filter(|_| named.is_empty()) {
-        folders.extend(project.data().await?.into_iter().map(|place| place.path));
+        let (data, excluded) = (project.data().await?, excluded.unwrap_or(&service.exclude));
+        folders = Limits { state: &state, mounts: &data.mounts, excluded }.folders(&data.paths);
     }
     folders.retain(|folder| !service.replicated_folders().iter().any(|it| Path::new(folder).starts_with(it)));
     for folder in &mut folders {

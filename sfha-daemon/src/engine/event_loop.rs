@@ -374,14 +374,17 @@ impl EventLoop {
             Action::CancelCarrier { name } => self.actuators.carriers.cancel(&name),
             Action::StartService { id, name, service } => {
                 self.service_starts.begin(id, name.clone());
+                services.set_files(&name, self.core.state().files_of(&name));
                 services.start(id, name, service);
             }
             Action::RestartService { id, name, service } => {
                 self.service_starts.begin(id, name.clone());
+                services.set_files(&name, self.core.state().files_of(&name));
                 services.restart(id, name, service);
             }
             Action::Promote { id, name, service, context } => {
                 self.service_starts.begin(id, name.clone());
+                services.set_files(&name, self.core.state().files_of(&name));
                 services.promote(id, name, service, context);
             }
             Action::Copy { id, name, service, step, context } => {

@@ -29,7 +29,8 @@ static PACKING: Semaphore = Semaphore::const_new(1);
 
 /// The archive of an image that a replicated project runs on this node.
 pub(super) fn serve(state: &ClusterState, id: &str) -> Result<UnixStream, Failure> {
-    let replicated = projects::running(state).into_iter().filter(|(name, _)| state.is_replicated(name));
+    let replicated =
+        projects::running(state).into_iter().filter(|(name, _)| state.files_of(name).volume.is_some());
     let image = replicated
         .flat_map(|(_, it)| it.images.into_values())
         .find(|it| it.id == id)
@@ -87,7 +88,7 @@ fn wishes(api: &Api, versions: &Versions) -> Vec<Wish> {
     for (service, holder) in projects::holders(&api.core.watch_status().borrow()) {
         if let Some(version) = versions.get(&service)
             && state.allows(&service, api.node.me)
-            && state.is_replicated(&service)
+            && state.files_of(&service).volume.is_some()
             && holder != api.node.me
         {
             all.extend(version.images.clone().into_iter().map(|(name, image)| Wish {

@@ -88,9 +88,10 @@ impl Question {
             Self::Restart(name) => {
                 let service = service(&name)?;
                 let Some(project) = Project::of(&service.unit) else { return encoded(&None::<Failure>) };
-                let obstacle = project.check_restart(service.volume().is_some()).await.err();
+                let files = state.files_of(&name);
+                let obstacle = project.check_restart(files.volume.is_some()).await.err();
                 if obstacle.is_none() {
-                    project.approve(&name, &service).await;
+                    project.approve(&name, &files).await;
                 }
                 return encoded(&obstacle);
             }

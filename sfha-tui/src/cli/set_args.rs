@@ -92,6 +92,8 @@ pub struct ServiceOptions {
     #[arg(long, value_name = "yes|no", num_args = 0..=1, require_equals = true, default_missing_value = "yes",
           value_parser = BoolishValueParser::new(), help = t!("arg-service-local-data"))]
     pub local_data: Option<bool>,
+    #[arg(long, value_name = t!("value-folders"), value_delimiter = ',', help = t!("arg-exclude"))]
+    pub exclude: Option<Vec<String>>,
     #[arg(long = "parameter", value_name = format!("{}=…", t!("value-name")), value_parser = values::pair,
           help = t!("arg-service-parameter"))]
     pub parameters: Vec<(String, String)>,
@@ -112,6 +114,7 @@ impl From<ServiceOptions> for ServiceSettings {
             standby_unit: options.standby_unit,
             async_nodes: options.async_nodes,
             local_data: options.local_data,
+            exclude: options.exclude,
             parameters: options.parameters.into_iter().collect(),
             ..Self::default()
         }

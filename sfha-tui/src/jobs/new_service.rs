@@ -66,6 +66,7 @@ async fn check_version(session: &Session, params: &ServiceAddParams) -> Result<(
         (params.replicate.is_some(), "--replicate", Feature::Volumes),
         (params.replace_copies, &params.unit, Feature::Replicas),
         (params.settings.local_data == Some(true), "--local-data", Feature::LocalData),
+        (params.settings.exclude.is_some(), "--exclude", Feature::SharedFolders),
         (params.settings.check.is_some(), "--check", Feature::ServiceTools),
     ] {
         if is_used {
@@ -126,10 +127,14 @@ fn estimate(plan: &VolumePlan) -> String {
 fn warnings(found: ServiceChecked, params: &ServiceAddParams) -> impl Iterator<Item = Sentence> {
     let listed = |names: &[String]| (!names.is_empty()).then(|| visible(&names.join(", ")));
     let warnings = [
+        listed(&found.lenders).map(|names| t!("plan-lenders", name = params.name.as_str(), names = names)),
         found.last_holder.map(|node| t!("plan-last-holder", name = params.name.as_str(), node = node)),
         listed(&found.unlogged_tables).map(|names| t!("plan-unlogged", names = names)),
         listed(&found.local_data).map(|names| match params.settings.local_data == Some(true) {
             true => t!("plan-local-data-meant", names = names),
+            false if params.replicate.is_some() => {
+                t!("plan-not-replicable", name = params.name.as_str(), names = names)
+            }
             false => t!("plan-local-data", names = names),
         }),
         found.writable_by_containers.map(|path| t!("plan-exposed", path = visible(&path))),

@@ -41,7 +41,7 @@ pub static KEYS: LazyLock<Table<Replicas>> = LazyLock::new(|| {
     Table::new(Replicas::new(Driver::Postgresql), keys)
 });
 
-fn folders(fields: &Fields<'_>, name: &str, reader: &mut Reader<'_>) -> Vec<String> {
+pub fn folders(fields: &Fields<'_>, name: &str, reader: &mut Reader<'_>) -> Vec<String> {
     reader
         .one_or_more(fields, name)
         .into_iter()

@@ -19,7 +19,7 @@ use crate::render::{Field, Written};
 use crate::secret_names::is_secret;
 use crate::shared::{Managed, Shared};
 use crate::table::value::{
-    TextsByName, choice, duration, duration_in_seconds, flag, number, section, texts_by_name,
+    TextsByName, choice, duration, duration_in_seconds, flag, list, number, section, texts_by_name,
 };
 use crate::table::{Key, Table};
 use crate::yaml::Mark;
@@ -76,10 +76,13 @@ pub static KEYS: LazyLock<Table<Item>> = LazyLock::new(|| {
         Row::custom("name", Kind::Name).required().writes(|it| Some(Written::text(&it.name))),
         Row::field("type", choice(RUNNERS), |it| &mut it.runner).always_written().reads(
             |it, fields, reader| match it.runner {
-                Runner::Systemd => {
-                    not_for("systemd", &["agent", "parameters", "folder", "local_data"], fields, reader)
-                }
-                Runner::Ocf => not_for("ocf", &["unit", "folder", "local_data"], fields, reader),
+                Runner::Systemd => not_for(
+                    "systemd",
+                    &["agent", "parameters", "folder", "local_data", "exclude"],
+                    fields,
+                    reader,
+                ),
+                Runner::Ocf => not_for("ocf", &["unit", "folder", "local_data", "exclude"], fields, reader),
                 Runner::Compose => not_for("compose", &["unit", "agent", "parameters"], fields, reader),
             },
         ),
@@ -104,6 +107,8 @@ pub static KEYS: LazyLock<Table<Item>> = LazyLock::new(|| {
             .reads(|it, fields, reader| it.service.unit = compose_unit(fields, reader).unwrap_or_default())
             .writes(|it| ServiceKind::of(&it.service.unit).project().map(|at| Written::text(&at.folder))),
         Row::field("local_data", flag(), |it| &mut it.service.local_data)
+            .read_if(|it| it.runner == Runner::Compose),
+        Row::field("exclude", list(replicas::folders), |it| &mut it.service.exclude)
             .read_if(|it| it.runner == Runner::Compose),
         Row::field("standby_unit", unit().optional(), |it| &mut it.service.standby_unit),
         Row::field(

@@ -33,6 +33,7 @@ pub(super) fn read(service: &Service, check: Option<String>) -> ServiceSettings 
         standby_unit: replicas.is_none().then(|| service.standby_unit.clone().unwrap_or_default()),
         async_nodes: replicas.map(|it| it.async_nodes.clone()),
         local_data: is_project(service).then_some(service.local_data),
+        exclude: is_project(service).then(|| service.exclude.clone()),
         folders: service.volume().map(|it| it.folders.clone()),
         size_bytes: service.volume().map(|it| it.size.0),
         max_lag_ms: replicas.map(|it| it.max_lag_ms),
@@ -93,6 +94,8 @@ pub fn set_service(configured: &mut Configured, name: &str, asked: &ServiceSetti
     if service.local_data && !is_project(&service) {
         return Err(invalid("name", name, "local-data"));
     }
+    set_names(&mut service.exclude, asked.exclude.as_deref());
+    service.exclude.iter_mut().for_each(|it| it.truncate(it.trim_end_matches('/').len()));
     set_parameters(&mut service, asked);
     set_replicas(service.replicas.as_deref_mut(), name, asked)?;
     ocf::check(name, &service)?;

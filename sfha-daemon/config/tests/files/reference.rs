@@ -209,7 +209,7 @@ fn base(map: &str, key: &str) -> Value {
         "services[]" if ["agent", "parameters"].contains(&key) => {
             json!({"name": "app", "type": "ocf", "agent": "heartbeat:Dummy"})
         }
-        "services[]" if ["folder", "local_data"].contains(&key) => {
+        "services[]" if ["folder", "local_data", "exclude"].contains(&key) => {
             json!({"name": "app", "type": "compose", "folder": "/srv/app"})
         }
         "services[]" => json!({"name": "app"}),

@@ -237,6 +237,9 @@ pub struct Service {
     /// Of a Compose project: each node has its own volumes and folders, and that is meant.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub local_data: bool,
+    /// The same for these folders only.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub exclude: Vec<String>,
     /// Preferred nodes, best first; the others follow by priority and id.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub prefer: Vec<String>,
@@ -312,6 +315,7 @@ impl Service {
             standby_unit: None,
             replicas: None,
             local_data: false,
+            exclude: Vec::new(),
             prefer: Vec::new(),
             only: Vec::new(),
             critical: false,
@@ -334,6 +338,7 @@ impl Service {
             standby_unit,
             replicas: _,
             local_data: _,
+            exclude: _,
             prefer: _,
             only: _,
             critical: _,

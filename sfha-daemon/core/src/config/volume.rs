@@ -100,7 +100,13 @@ pub fn check_apart<'a>(folders: impl Iterator<Item = &'a String>) -> Result<(), 
     nested.map_or(Ok(()), |pair| Err(invalid("folders", pair[1], "volume-nested")))
 }
 
-fn may_be_replicated(folder: &str) -> bool {
+/// Whether a path is one of these folders, or is in one of them.
+#[must_use]
+pub fn is_inside(path: &str, folders: &[String]) -> bool {
+    folders.iter().any(|folder| Path::new(path).starts_with(folder))
+}
+
+pub(crate) fn may_be_replicated(folder: &str) -> bool {
     let is_name = |part: &str| !["", ".", ".."].contains(&part) && !part.contains(char::is_control);
     let overlaps =
         |other: &&str| Path::new(folder).starts_with(other) || Path::new(other).starts_with(folder);

@@ -21,6 +21,7 @@ const PUBLIC: &[&str] = &[
     "algorithm",
     "elsewhere",
     "endpoint",
+    "exclude",
     "gateway",
     "host",
     "in_sync",

@@ -101,6 +101,9 @@ impl ClusterState {
         if self.nodes.values().any(|node| node.witness) {
             return Feature::Witnesses.format();
         }
+        if self.services.values().chain(retired.clone()).any(|service| !service.exclude.is_empty()) {
+            return Feature::SharedFolders.format();
+        }
         if self.corosync.is_profile_pinned {
             return Feature::RoundTrips.format();
         }

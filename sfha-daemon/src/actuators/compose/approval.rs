@@ -7,15 +7,14 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
-use sfha_core::config::resources::Service;
-use sfha_core::config::volume::HOME;
+use sfha_core::state::sharing::Files;
 use tracing::warn;
 
-use super::Project;
 use super::inputs::{Digest, Inputs};
 use super::model::Model;
-use super::mounts::{self, Mount, list};
+use super::mounts;
 use super::notes::{Note, Settings};
+use super::{Project, file_in_volume};
 use crate::storage::files;
 use crate::storage::paths::Paths;
 
@@ -23,8 +22,7 @@ use crate::storage::paths::Paths;
 fn exposing_mount(model: &Model, folder: &str) -> Option<String> {
     let files = model.inputs.files.iter().map(|it| it.to_string_lossy());
     let inputs = Vec::from_iter(files.chain([folder.into()]).map(|it| mounts::resolved(&it)));
-    let all = model.services().flat_map(|(_, it)| list(&it["volumes"])).filter_map(Mount::read);
-    let sources = all.filter(|it| it.is_written).filter_map(|it| it.source);
+    let sources = model.mounts().filter(|it| it.is_written).filter_map(|it| it.source);
     let paths = sources.map(|it| model.volume(it)["driver_opts"]["device"].as_str().unwrap_or(it));
     let table = mounts::table();
     let real = |path: String| mounts::local_path(&path, &table).unwrap_or(path);
@@ -53,11 +51,8 @@ impl Project {
     }
 
     /// In a volume, the approved version travels with the files.
-    pub(super) fn approval_file(&self, name: &str, service: &Service) -> PathBuf {
-        match service.volume() {
-            Some(_) => Path::new(HOME).join(name).join("live/sfha-project.json"),
-            None => self.local_approval_file(),
-        }
+    pub(super) fn approval_file(&self, name: &str, files: &Files) -> PathBuf {
+        file_in_volume("sfha-project", name, files).unwrap_or_else(|| self.local_approval_file())
     }
 
     fn local_approval_file(&self) -> PathBuf {
@@ -69,9 +64,9 @@ impl Project {
     }
 
     /// An operator starts or restarts the service: the next start may run the files as they are now.
-    pub async fn approve(&self, name: &str, service: &Service) {
-        let file = self.approval_file(name, service);
-        if service.volume().is_none() && !self.has_processes() {
+    pub async fn approve(&self, name: &str, files: &Files) {
+        let file = self.approval_file(name, files);
+        if files.volume.is_none() && !self.has_processes() {
             self.forget_approval().await;
         } else if files::off_loop(move || Ok(file.exists())).await == Ok(true)
             && let Ok(model) = self.read_model().await

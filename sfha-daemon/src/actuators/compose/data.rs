@@ -1,12 +1,13 @@
 //! The volumes and folders that a project writes to on its node.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::{MetadataExt as _, chown};
 use std::path::Path;
 use std::{fs, io};
 
 use serde_json::json;
 use sfha_core::refusal::invalid;
+use sfha_core::state::sharing::Paths;
 use sfha_proto::Failure;
 
 use super::model::Model;
@@ -29,13 +30,17 @@ const OF_THE_NODE: [&str; 11] = [
     "/var/tmp",
 ];
 
-/// A folder or file to replicate.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Place {
-    /// It need not exist yet.
-    pub path: String,
-    /// The folder of the anonymous volume that has its data so far.
-    pub origin: Option<String>,
+/// What a project has on this node.
+#[derive(Debug)]
+pub struct Data {
+    /// They need not exist yet.
+    pub paths: Paths,
+    /// For some of these paths, the folder of the anonymous volume that has their data so far.
+    pub origins: BTreeMap<String, String>,
+    /// What it writes to that no volume can have.
+    pub of_node: Vec<String>,
+    /// Where the host has mounted disks and shares.
+    pub mounts: Vec<String>,
 }
 
 /// Something on this node that a project writes to.
@@ -64,11 +69,9 @@ enum Kind {
 }
 
 impl Project {
-    /// What has to be replicated, the project's folder first.
-    ///
     /// # Errors
     /// `invalid-parameter`: Compose cannot read it, Docker does not answer, or an image is missing, which may declare volumes.
-    pub async fn data(&self) -> Result<Vec<Place>, Failure> {
+    pub async fn data(&self) -> Result<Data, Failure> {
         let model = self.checked_model().await?;
         let silent = |_| invalid("folder", &self.folder, "project-docker");
         for image in model.images() {
@@ -76,33 +79,48 @@ impl Project {
                 return Err(invalid("image", &image, "project-image"));
             }
         }
-        self.places(&model).await.map_err(silent)
+        self.data_of(&model).await.map_err(silent)
     }
 
-    async fn places(&self, model: &Model) -> io::Result<Vec<Place>> {
+    async fn data_of(&self, model: &Model) -> io::Result<Data> {
         let (info, containers) = (docker::info().await?, docker::containers_of_name(model.name()).await?);
         let all_volumes = format!("{}/volumes", info.docker_root_dir);
         let stays = |path: &String| is_of_node(path) || Path::new(&all_volumes).starts_with(path);
-        let mut places = vec![Place { path: mounts::resolved(&self.folder), origin: None }];
-        for Store { kind, path } in stores(model, &info, &[]).await? {
-            let origin = kind.unnamed(&containers).next().map(|(_, folder)| folder.to_owned());
-            places.extend(path.filter(|it| !stays(it)).map(|path| Place { path, origin }));
-        }
-        Ok(outermost(places))
+        let stores = stores(model, &info, &[]).await?;
+        let origin = |it: &Store| Some((it.path.clone()?, it.kind.unnamed(&containers).next()?.1.to_owned()));
+        let mut paths = self.paths(model, &info, &stores).await?;
+        let mut of_node = Vec::from_iter(paths.written.extract_if(.., |it| stays(it)));
+        of_node.extend(left_behind(stores.iter().filter(|it| it.path.is_none()), &[], &[]));
+        Ok(Data {
+            paths,
+            origins: stores.iter().filter_map(origin).collect(),
+            of_node,
+            mounts: mounts::of_host(),
+        })
+    }
+
+    pub(super) async fn paths(&self, model: &Model, info: &Info, stores: &[Store]) -> io::Result<Paths> {
+        let path_of = |source: &str| match source.starts_with('/') {
+            true => source.replace("$$", "$"),
+            false => info.folder_of_volume(&model.volume_name(source)),
+        };
+        let (folder, read) = (self.folder.clone(), Vec::from_iter(model.read_sources().map(path_of)));
+        let written = stores.iter().filter_map(|it| it.path.clone()).collect();
+        let resolve = move || {
+            let table = mounts::table();
+            let read = read
+                .iter()
+                .filter_map(|it| mounts::local_path(it, &table))
+                .filter(|it| !is_of_node(it))
+                .collect();
+            Paths { folder: mounts::resolved(&folder), written, read }
+        };
+        Ok(tokio::task::spawn_blocking(resolve).await?)
     }
 }
 
 pub fn is_of_node(path: &str) -> bool {
     OF_THE_NODE.iter().any(|it| Path::new(it).starts_with(path))
-}
-
-/// A place takes the position of the first one that lies in it.
-fn outermost(places: Vec<Place>) -> Vec<Place> {
-    let around = |inner: &Place| {
-        places.iter().filter(|it| Path::new(&inner.path).starts_with(&it.path)).min_by_key(|it| it.path.len())
-    };
-    let mut seen = BTreeSet::new();
-    places.iter().filter_map(around).filter(|it| seen.insert(&it.path)).cloned().collect()
 }
 
 impl Kind {
@@ -219,9 +237,14 @@ async fn storage(model: &Model, key: &str) -> io::Result<Storage> {
     })
 }
 
-/// What is not `replicated`: paths of folders and files, names of volumes, and `SERVICE:PATH` for anonymous volumes.
-pub fn left_behind(stores: &[Store], replicated: &[String]) -> Vec<String> {
-    let left = stores.iter().filter(|it| !it.path.as_ref().is_some_and(|path| is_inside(path, replicated)));
+/// What is neither `replicated` nor `excluded`: paths, names of volumes, and `SERVICE:PATH` for anonymous volumes.
+pub fn left_behind<'a>(
+    stores: impl IntoIterator<Item = &'a Store>,
+    replicated: &[String],
+    excluded: &[String],
+) -> Vec<String> {
+    let is_settled = |path: &String| is_inside(path, replicated) || is_inside(path, excluded);
+    let left = stores.into_iter().filter(|it| !it.path.as_ref().is_some_and(is_settled));
     let names = left.map(|store| match &store.kind {
         // As `replicas.folders` needs it.
         _ if let Some(path) = &store.path
@@ -294,16 +317,6 @@ async fn register(model: &Model, key: &str, name: &str, folder: &str) -> io::Res
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_path_inside_another_is_dropped() {
-        let places = ["/srv/a/docker", "/b", "/srv/a", "/b/c", "/bc", "/b"]
-            .map(|it| Place { path: it.into(), origin: None });
-        assert_eq!(
-            outermost(places.into()).iter().map(|it| &it.path).collect::<Vec<_>>(),
-            ["/srv/a", "/b", "/bc"]
-        );
-    }
 
     #[test]
     fn a_replicated_folder_names_the_anonymous_volume_that_it_replaces() {

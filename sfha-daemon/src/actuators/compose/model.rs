@@ -139,6 +139,17 @@ impl Model {
         self.document["services"].as_object().into_iter().flatten()
     }
 
+    pub fn mounts(&self) -> impl Iterator<Item = Mount<'_>> {
+        self.services().flat_map(|(_, it)| list(&it["volumes"])).filter_map(Mount::read)
+    }
+
+    /// The paths and the volumes that are mounted read-only, and the files of secrets and configs.
+    pub fn read_sources(&self) -> impl Iterator<Item = &str> {
+        let files =
+            self.section("secrets").chain(self.section("configs")).filter_map(|(_, it)| it["file"].as_str());
+        self.mounts().filter(|it| !it.is_written).filter_map(|it| it.source).chain(files)
+    }
+
     /// An entry of the project's `volumes:`.
     pub fn volume(&self, name: &str) -> &Value {
         &self.document["volumes"][name]

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use serde_json::Value;
+pub use sfha_core::config::volume::is_inside;
 
 /// Types of file systems that other nodes can have, too, and those that keep nothing.
 const NOT_LOCAL: [&str; 17] = [
@@ -91,6 +92,20 @@ pub fn table() -> String {
     String::from_utf8_lossy(&fs::read("/proc/self/mounts").unwrap_or_default()).into_owned()
 }
 
+/// Where the host has mounted anything but the folders of volumes. The daemon's sandbox has more mounts than the host.
+pub fn of_host() -> Vec<String> {
+    let point = |line: &str| {
+        let mut fields = line.split(' ').skip(3);
+        let (root, point) = (fields.next()?, fields.next()?);
+        let is_of_volume = line.contains(" - btrfs /dev/loop") && root != "/";
+        (!is_of_volume).then(|| point.replace("\\040", " "))
+    };
+    String::from_utf8_lossy(&fs::read("/proc/1/mountinfo").unwrap_or_default())
+        .lines()
+        .filter_map(point)
+        .collect()
+}
+
 /// The real path of a folder or plain file on this node's own disks. It need not exist.
 pub fn local_path(path: &str, mounts: &str) -> Option<String> {
     // First as it is written: a share that does not answer would block.
@@ -106,10 +121,6 @@ pub fn resolved(path: &str) -> String {
         .ancestors()
         .find_map(|start| Some(fs::canonicalize(start).ok()?.join(path.strip_prefix(start).ok()?)));
     real.as_deref().unwrap_or(path).components().collect::<PathBuf>().to_string_lossy().into_owned()
-}
-
-pub fn is_inside(path: &str, folders: &[String]) -> bool {
-    folders.iter().any(|folder| Path::new(path).starts_with(folder))
 }
 
 /// `mounts` is the text of `/proc/self/mounts`.

@@ -47,6 +47,8 @@ pub struct Settings {
     pub hosts_file: Option<PathBuf>,
     #[serde(default)]
     pub local_data: bool,
+    #[serde(default)]
+    pub excluded: Vec<String>,
 }
 
 impl Project {

@@ -7,7 +7,7 @@ use sfha_proto::readiness::Obstacle;
 
 use super::data::{self, Store};
 use super::model::Model;
-use super::mounts::{self, Mount, is_inside, list};
+use super::mounts::{self, is_inside};
 use super::namesakes::Namesakes;
 use super::{Project, Version, has_room_for, local_image};
 use crate::io::docker::{self, Info};
@@ -22,6 +22,9 @@ pub struct Candidate<'a> {
     pub info: &'a Info,
     pub stores: &'a [Store],
     pub replicated: &'a [String],
+    pub excluded: &'a [String],
+    /// Its Compose files and its images come from the holder.
+    pub follows: bool,
     /// What another node runs, or ran last.
     pub wanted: Option<&'a Version>,
 }
@@ -39,8 +42,7 @@ impl Candidate<'_> {
         } else if let Some(path) = self.missing_path().await? {
             Some((Obstacle::NoPath, path))
         } else {
-            let differs =
-                self.replicated.is_empty() && self.wanted.is_some_and(|it| !it.has_files_of(self.model));
+            let differs = !self.follows && self.wanted.is_some_and(|it| !it.has_files_of(self.model));
             differs.then(|| (Obstacle::OtherProject, self.project.folder.clone()))
         };
         Ok(found.map(|(obstacle, name)| (obstacle, Some(name))))
@@ -51,9 +53,7 @@ impl Candidate<'_> {
             let wanted = self.wanted.and_then(|it| it.images.get(&name));
             let obstacle = match (local_image(&name).await?, wanted) {
                 (Some(own), _) if wanted.is_none_or(|it| it.is_same(&own)) => continue,
-                (_, Some(wanted))
-                    if !self.replicated.is_empty() && !has_room_for(wanted, self.info).await? =>
-                {
+                (_, Some(wanted)) if self.follows && !has_room_for(wanted, self.info).await? => {
                     Obstacle::NoRoom
                 }
                 (Some(_), _) => Obstacle::OtherImage,
@@ -85,19 +85,12 @@ impl Candidate<'_> {
 
     /// A file or folder that the project only reads. Docker would make an empty folder in its place.
     async fn missing_path(&self) -> io::Result<Option<String>> {
-        let all: Vec<_> =
-            self.model.services().flat_map(|(_, it)| list(&it["volumes"])).filter_map(Mount::read).collect();
-        let sources =
-            |is_written| all.iter().filter(move |it| it.is_written == is_written).filter_map(|it| it.source);
-        let provided: Vec<String> =
-            sources(true).map(str::to_owned).chain(self.replicated.iter().cloned()).collect();
-        let files = self
+        let written = self.model.mounts().filter(|it| it.is_written).filter_map(|it| it.source);
+        let provided =
+            Vec::from_iter(written.map(str::to_owned).chain([self.replicated, self.excluded].concat()));
+        let paths: Vec<String> = self
             .model
-            .section("secrets")
-            .chain(self.model.section("configs"))
-            .filter_map(|(_, it)| it["file"].as_str());
-        let paths: Vec<String> = sources(false)
-            .chain(files)
+            .read_sources()
             .filter(|it| it.starts_with('/') && !is_inside(it, &provided))
             .map(|it| it.replace("$$", "$"))
             .collect();

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use sfha_core::ClusterState;
 use sfha_core::config::resources::Service;
+use sfha_core::state::sharing::Files;
 use sfha_proto::readiness::Obstacle;
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -74,7 +75,8 @@ pub async fn watch_projects(
             let Some(project) = Project::of(&service.unit) else { continue };
             let mut watcher =
                 earlier.remove(&service.unit).unwrap_or(Watcher { project, read: None, info: None });
-            let lack = watcher.look(name, service, versions.get(name), &mut found).await;
+            let lack =
+                watcher.look(name, service, &state.files_of(name), versions.get(name), &mut found).await;
             found.lacks.extend(lack.unwrap_or(Some((Obstacle::NoDocker, None))).map(|it| (name.clone(), it)));
             watchers.insert(service.unit.clone(), watcher);
         }
@@ -116,6 +118,7 @@ impl Watcher {
         &mut self,
         name: &str,
         service: &Service,
+        files: &Files,
         wanted: Option<&Version>,
         found: &mut Findings,
     ) -> io::Result<Option<Lack>> {
@@ -125,7 +128,7 @@ impl Watcher {
         let model = match self.read.as_ref().map(|it| &it.model) {
             Some(Ok(model)) => model,
             // Its files come with the first copy.
-            Some(Err(_)) if service.volume().is_some() && is_empty(project.folder.clone()).await => {
+            Some(Err(_)) if files.volume.is_some() && is_empty(project.folder.clone()).await => {
                 return Ok(Some((Obstacle::NotInSync, None)));
             }
             Some(Err(Unread::NoCompose)) => return Ok(Some((Obstacle::NoProject, None))),
@@ -144,13 +147,15 @@ impl Watcher {
             Some(info) => info,
             none => none.insert(docker::info().await?),
         };
-        let replicated = service.replicated_folders();
+        let (replicated, excluded, follows) = (&files.replicated, &service.exclude, files.volume.is_some());
         let stores = data::stores(model, info, replicated).await?;
-        let left = data::left_behind(&stores, replicated);
+        let left = data::left_behind(&stores, replicated, excluded);
         if !service.local_data && !left.is_empty() {
             found.local_data.insert(name.to_owned(), left);
         }
-        Candidate { project, model, info, stores: &stores, replicated, wanted }.lack().await
+        Candidate { project, model, info, stores: &stores, replicated, excluded, follows, wanted }
+            .lack()
+            .await
     }
 
     async fn refresh(&mut self) {

@@ -87,6 +87,7 @@ impl Project {
             approval_file: None,
             hosts_file: None,
             local_data: false,
+            excluded: Vec::new(),
         });
         let options: &[&str] = match self.namesakes(&written).await.context(ProjectFailure::NoDocker)? {
             Namesakes::OwnOrphans => &["--remove-orphans"],
@@ -97,6 +98,7 @@ impl Project {
             let left = data::left_behind(
                 &data::stores(&written, &info, &settings.replicated).await?,
                 &settings.replicated,
+                &settings.excluded,
             );
             unreplicated::claim(
                 file,

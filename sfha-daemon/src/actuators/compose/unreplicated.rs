@@ -5,19 +5,14 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::ErrorKind;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use anyhow::{Result, bail};
-use sfha_core::config::volume::HOME;
 use sfha_drivers::volume::is_data_elsewhere;
 use sfha_proto::status::ProjectFailure;
 
 use super::data::is_of_node;
 use crate::storage::files;
-
-pub fn hosts_file(service: &str) -> PathBuf {
-    Path::new(HOME).join(service).join("live/sfha-unreplicated.json")
-}
 
 /// Notes that the project runs with the `folders` of this host. It fails if this host has nothing in a folder that another
 /// one has used, unless each node is meant to have its own `local_data`.

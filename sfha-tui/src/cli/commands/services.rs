@@ -75,13 +75,15 @@ async fn add(global: &Global, params: &ServiceAddParams) -> Result<(), Problem> 
     let (session, name) = (&session(global), params.name.as_str());
     confirm(global, params).await?;
     new_service::add(session, params).await?;
-    if params.replicate.is_some() {
+    // All folders of a project may be in the volumes of other services.
+    let has_volume = params.replicate.is_some() && copies::find(session, name).await.is_ok();
+    if has_volume {
         volumes::wait_imported(session, name, &session.status().await?.node).await?;
     }
     let (status, first) = start::wait(session, name).await?;
     let mut lines = vec![(Tone::Plain, t!("done-service-added", name = name, unit = params.unit.as_str()))];
     lines.extend(first);
-    if params.replicate.is_some() {
+    if has_volume {
         let ready = copies::wait(session, name, None, |service, copy| {
             copy.state == CopyState::Unknown || service.keeps_up(copy)
         });

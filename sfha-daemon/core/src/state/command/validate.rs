@@ -7,10 +7,12 @@ use std::ops::RangeInclusive;
 use sfha_proto::Failure;
 
 use super::check_interface;
+use crate::config::ServiceKind;
 use crate::config::resources::{
     Constraint, Gateway, HealthCheck, MAX_SERVICE_TIMEOUT_MS, MAX_TRACKED, MIN_CUT_OFF_TIMEOUT_MS, Service,
     Vip,
 };
+use crate::config::volume::is_inside;
 use crate::refusal::invalid;
 use crate::state::ClusterState;
 use crate::unit;
@@ -31,6 +33,14 @@ impl ClusterState {
             check_unit("standby_unit", standby)?;
             if *standby == service.unit {
                 return Err(invalid("standby_unit", standby, "same-unit"));
+            }
+        }
+        for folder in &service.exclude {
+            if !folder.starts_with('/') || ServiceKind::of(&service.unit).project().is_none() {
+                return Err(invalid("exclude", folder, "exclude"));
+            }
+            if is_inside(folder, service.replicated_folders()) {
+                return Err(invalid("exclude", folder, "exclude-replicated"));
             }
         }
         in_range("start_timeout_ms", service.start_timeout_ms, &TIMEOUT_RANGE_MS)?;

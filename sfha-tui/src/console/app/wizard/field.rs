@@ -58,6 +58,7 @@ pub enum Name {
     Flag(&'static str),
     StandbyUnit,
     Folders,
+    Exclude,
     Size,
     Snapshot,
     Site,

@@ -90,7 +90,9 @@ pub(super) fn validate(app: &App, field: &Field) -> Result<(), Complaint> {
         Name::With => known(&value, resources(app)),
         Name::Count(_) => ensure(value.parse::<u32>().is_ok(), t!("wrong-number")),
         Name::Duration(_) => millis(&value).map(drop).ok_or_else(|| sentence(t!("value-not-duration"))),
-        Name::Folders => ensure(list(&value).iter().all(|it| it.starts_with('/')), t!("wrong-path")),
+        Name::Folders | Name::Exclude => {
+            ensure(list(&value).iter().all(|it| it.starts_with('/')), t!("wrong-path"))
+        }
         Name::File => ensure(value.starts_with('/'), t!("wrong-path")),
         Name::Size => values::size(&value).map(drop).map_err(sentence),
         Name::Site => values::site(&value).map(drop).map_err(sentence),

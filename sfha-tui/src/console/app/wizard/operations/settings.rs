@@ -60,6 +60,10 @@ fn list_field(name: Name, label: String, hint: String, entries: &[String]) -> Fi
     Field::text(name, label, hint).filled(&entries.join(", ")).optional()
 }
 
+pub fn exclude_field(folders: &[String]) -> Field {
+    list_field(Name::Exclude, t!("field-exclude"), t!("hint-exclude"), folders)
+}
+
 pub fn duration_field(name: Name, label: String, hint: String, ms: Option<u64>) -> Option<Field> {
     Some(Field::text(name, label, hint).filled(&duration_text(ms?)))
 }
@@ -121,6 +125,7 @@ fn service_fields(app: &App, target: Option<&str>) -> Vec<Field> {
         now.folders
             .as_ref()
             .map(|_| list_field(Name::Folders, t!("field-more-folders"), t!("hint-folders"), &[])),
+        now.exclude.as_deref().map(exclude_field),
         now.async_nodes.as_ref().map(|it| list_field(Name::Async, t!("field-async"), t!("hint-async"), it)),
         duration_field(Name::Duration("max_lag"), t!("field-max-lag"), t!("hint-max-lag"), now.max_lag_ms),
     ];
@@ -145,6 +150,7 @@ fn service_edit(wizard: &Wizard) -> Edit {
         standby_unit: wizard.changed(Name::StandbyUnit),
         local_data: is_on(Name::Flag("local_data")),
         folders: names(Name::Folders),
+        exclude: names(Name::Exclude),
         async_nodes: names(Name::Async),
         max_lag_ms: time(Name::Duration("max_lag")),
         ..ServiceSettings::default()
