@@ -645,7 +645,7 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [not-replicated] name one replicated service. To list them: sfha service list
         [no-primary] this service has no primary. To see what it waits for: sfha status
         [replicas-changed] a service cannot gain or lose its “replicas”, and a replicated one keeps its name, unit and driver. Remove the service first.
-        [replicated-critical] a replicated service always moves if it fails.
+        [replicated-critical] a replicated database always moves if it fails.
         [all-witnesses] at least one node must be able to hold resources.
         [only-witnesses] a witness holds no resource. Name another node.
         [witness-needed] the settings of { $name } need this node. Change “only”, “async” or “min_copies” first.

@@ -661,7 +661,7 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [not-replicated] indiquez un seul service répliqué. Pour les lister : sfha service list
         [no-primary] ce service n’a pas de primaire. Pour en voir la raison : sfha status
         [replicas-changed] un service ne peut ni gagner ni perdre ses « replicas » ; répliqué, il garde son nom, son unité et son pilote. Retirez d’abord le service.
-        [replicated-critical] un service répliqué bascule toujours en cas d’échec.
+        [replicated-critical] une base répliquée bascule toujours en cas d’échec.
         [all-witnesses] il faut au moins un nœud capable de porter des ressources.
         [only-witnesses] un témoin ne porte aucune ressource. Indiquez un autre nœud.
         [witness-needed] les réglages de { $name } exigent ce nœud. Modifiez d’abord only, async ou min_copies.

@@ -95,6 +95,8 @@ pub enum Feature {
     Witnesses,
     /// `exclude` of a Compose project, and projects that use the volume of another service.
     SharedFolders,
+    /// A group does not fail back while one of its services has failed on all nodes.
+    KeptFailures,
 }
 
 impl Feature {
@@ -142,6 +144,7 @@ impl Feature {
             | Self::NamedEndpoints
             | Self::Witnesses
             | Self::SharedFolders
+            | Self::KeptFailures
             | Self::CautiousReturn => Release::V0_5,
         }
     }

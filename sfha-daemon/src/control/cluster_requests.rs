@@ -18,7 +18,7 @@ use sfha_proto::message::{
     VipAnnounceParams, VipsAnnounced, WitnessParams,
 };
 use sfha_proto::replication::{CopyParams, CopyTask};
-use sfha_proto::status::ClusterStatus;
+use sfha_proto::status::{ClusterStatus, ServiceState, ServiceStatus};
 use sfha_proto::volume::GrowParams;
 use sfha_proto::{ErrorCode, Failure, SCHEMA};
 use tokio::time::Instant;
@@ -133,6 +133,16 @@ pub async fn grow_volume(runtime: &Runtime, params: GrowParams) -> Result<(), Fa
 
 pub async fn restart_service(runtime: &Runtime, params: NameParams) -> Result<(), Failure> {
     announce_start(runtime, &params.name).await?;
+    // An operator who has corrected a mistake repeats the same command. That must never confirm a stop that has failed.
+    let is_down = |it: &ServiceStatus| {
+        it.state == ServiceState::Failed
+            && it.holder.is_none()
+            && it.remains.is_empty()
+            && it.standby_unit.is_none()
+    };
+    if runtime.status().services.iter().any(|it| it.name == params.name && is_down(it)) {
+        return runtime.core.clean_up(params.name).await;
+    }
     runtime.core.restart(params.name).await
 }
 

@@ -24,7 +24,7 @@ pub(super) fn read(service: &Service, check: Option<String>) -> ServiceSettings 
         prefer: Some(service.prefer.clone()),
         only: Some(service.only.clone()),
         with: Some(service.with.clone()),
-        critical: replicas.is_none().then_some(service.critical),
+        critical: (!service.is_database()).then_some(service.critical),
         restarts: Some(service.restarts),
         start_timeout_ms: Some(service.start_timeout_ms),
         stop_timeout_ms: Some(service.stop_timeout_ms),
@@ -69,7 +69,7 @@ pub fn set_service(configured: &mut Configured, name: &str, asked: &ServiceSetti
     set_names(&mut service.prefer, asked.prefer.as_deref());
     set_names(&mut service.only, asked.only.as_deref());
     set_names(&mut service.with, asked.with.as_deref());
-    if service.replicas.is_some() && asked.critical == Some(false) {
+    if service.is_database() && asked.critical == Some(false) {
         return Err(invalid("critical", "no", "replicated-critical"));
     }
     service.critical = asked.critical.unwrap_or(service.critical);

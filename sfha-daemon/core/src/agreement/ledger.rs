@@ -67,7 +67,7 @@ pub struct Ledger {
     /// The last leader.
     #[serde(default)]
     pub leader: Option<NodeId>,
-    /// Resources that an operator moved: they stay until a node returns.
+    /// Resources that an operator moved, or that have failed everywhere: they stay until a node returns.
     #[serde(default)]
     pub kept: BTreeSet<String>,
     /// The candidates of the last assignment.
@@ -529,6 +529,12 @@ impl Ledger {
     pub fn has_given_up(&self, state: &ClusterState, name: &str, node: NodeId) -> bool {
         let failures = self.failures.get(name).and_then(|nodes| nodes.get(&node)).map(|it| it.count);
         self.has_failed(state, name) && failures > state.services.get(name).map(|service| service.restarts)
+    }
+
+    /// That node has given up on the service, and keeps it.
+    #[must_use]
+    pub fn rests_on(&self, state: &ClusterState, name: &str, node: NodeId) -> bool {
+        self.is_held_by(name, node) && !self.is_unable(name, node) && self.has_given_up(state, name, node)
     }
 
     /// VIPs that no node could take may be tried again. Services are tried again when their failures expire.

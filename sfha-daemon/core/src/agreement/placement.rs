@@ -154,6 +154,14 @@ impl Constraints {
         self.areas.iter().flatten()
     }
 
+    /// The group of that resource, the leading one first.
+    #[must_use]
+    pub fn group_of(&self, name: &str) -> &[String] {
+        let mut area =
+            self.area_of.get(name).and_then(|number| self.areas.get(*number)).into_iter().flatten();
+        area.find(|group| group.iter().any(|it| it == name)).map_or(&[], Vec::as_slice)
+    }
+
     /// The checks of a service.
     #[must_use]
     pub fn checks(&self, service: &str) -> &[String] {

@@ -104,6 +104,7 @@ impl Local {
         if let GroupMessage::Restart { name } = message
             && confirmed
         {
+            self.suspect_change(cx, name);
             self.held.restart_on_request(cx, out, name);
         }
         self.follow_findings(out, from, message, confirmed);

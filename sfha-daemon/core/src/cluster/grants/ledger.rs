@@ -5,6 +5,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
 
+use sfha_proto::compat::Feature;
+
 use crate::agreement::ledger::{Ledger, Slot};
 use crate::agreement::message::{Failures, GroupMessage, Hello};
 use crate::agreement::placement::{Plan, Ranks};
@@ -156,7 +158,17 @@ impl AgreedLedger {
                 }
             }
             GroupMessage::Leaving => drop(self.ledger.leaving.insert(from)),
-            GroupMessage::Failures { name, failures } => self.ledger.failed(&name, from, failures),
+            GroupMessage::Failures { name, failures } => {
+                self.ledger.failed(&name, from, failures);
+                // It would fail on the preferred node again, and bring its group back.
+                let is_critical = state.services.get(&name).is_some_and(|it| it.critical);
+                if is_critical
+                    && self.ledger.all_have(Feature::KeptFailures)
+                    && self.ledger.rests_on(state, &name, from)
+                {
+                    self.ledger.kept.insert(name);
+                }
+            }
             GroupMessage::Checked { name, verdict } => {
                 let verdicts = self.ledger.verdicts.entry(name).or_default();
                 match verdict {

@@ -373,6 +373,7 @@ fn context(cx: &GrantContext<'_>, database: &Database) -> Box<Context> {
     let (name, me) = (database.name.as_str(), cx.me);
     let record = cx.state.copies.get(name).or_else(|| Some(&cx.state.retired.get(name)?.record));
     let address = |node: NodeId| cx.state.nodes.get(&node).map(|node| node.address);
+    let rests = matches!(database.role, Role::Replica) && cx.ledger.rests_on(cx.state, name, me);
     Box::new(Context {
         node: cx.state.node_name(me),
         address: address(me),
@@ -389,7 +390,7 @@ fn context(cx: &GrantContext<'_>, database: &Database) -> Box<Context> {
         is_idle: cx.state.volume_of(name).is_some()
             && cx.membership.is_operational()
             && record.is_some_and(|record| record.primary == me && record.generation > 0)
-            && cx.ledger.holder(name).or(cx.ledger.target(name)).is_none(),
+            && (rests || cx.ledger.holder(name).or(cx.ledger.target(name)).is_none()),
     })
 }
 

@@ -9,10 +9,13 @@
 //!                                         └─ not critical: reported; if it died, it rests until then
 //! ```
 //!
+//! A service also rests if another node would not help, or if its move would do more harm than good ([`blame`]).
+//!
 //! A unit that systemd restarts by itself (`Restart=`) is left to systemd as long as it need not move.
 //!
 //! In maintenance no failure is judged. What has died by its end counts then.
 
+mod blame;
 mod strays;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -27,7 +30,7 @@ use crate::agreement::ledger::CheckVerdict;
 use crate::agreement::message::{Failures, GroupMessage, Outcome};
 use crate::cluster::grants::GrantContext;
 use crate::cluster::outbox::Outbox;
-use crate::config::resources::{Elsewhere, Service};
+use crate::config::resources::Elsewhere;
 use crate::event::UnitState;
 use crate::ids::ActionId;
 use crate::time::Time;
@@ -65,6 +68,7 @@ pub(crate) struct LocalServices {
     blocked: BTreeSet<String>,
     /// Services that failed here and do not start before their failures have expired.
     resting: BTreeSet<String>,
+    suspicions: BTreeMap<String, blame::Suspicion>,
     /// Services that keep running although a check fails.
     tolerated: BTreeSet<String>,
     /// Services whose unit runs here and should not.
@@ -401,6 +405,7 @@ impl Local {
             self.services.without_unit.remove(name);
             self.conditions.forget_exit_reason(name);
         }
+        names.iter().for_each(|name| self.follow_suspicion(cx, name, now));
         self.services.expire_failures(cx, out, now);
         self.drop_verdicts(cx, out, names);
         let is_judged = |name: &&String| self.is_judged(cx, name);
@@ -470,6 +475,7 @@ impl Local {
             return self.fail(cx, out, name, &ResourceProblem::UnitFailed, now);
         }
         out.dirty.mark(name);
+        self.follow_suspicion(cx, name, now);
         let first = !self.services.failures.contains_key(name);
         if self.count_failure(cx, name, Some(now)) == Next::GiveBack && !first {
             self.held.fail(name, Fault { code: ResourceProblem::UnitFailed, next: Next::GiveBack });
@@ -486,16 +492,18 @@ impl Local {
         let Some(Hold { what: Resource::Service { service: held, .. }, .. }) = self.held.get(name) else {
             return Next::GiveBack;
         };
-        let Service { restarts, critical, .. } = cx.state.services.get(name).unwrap_or(held);
-        let (restarts, critical) = (*restarts, *critical || cx.state.is_replicated(name));
-        let record = self.services.failures.entry(name.to_owned()).or_default();
+        let service = cx.state.services.get(name).unwrap_or(held).clone();
+        let mut record = self.services.failures.remove(name).unwrap_or_default();
         record.times.extend(new);
-        let next = match (record.summary().count <= restarts, critical) {
-            (true, _) => Next::Restart,
-            (false, true) => Next::GiveBack,
-            (false, false) => Next::Rest,
+        let next = if record.summary().count <= service.restarts {
+            Next::Restart
+        } else if self.must_leave(cx, name, &service) {
+            Next::GiveBack
+        } else {
+            Next::Rest
         };
         record.unable = next == Next::GiveBack;
+        self.services.failures.insert(name.to_owned(), record);
         next
     }
 
