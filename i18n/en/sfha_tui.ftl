@@ -1465,7 +1465,7 @@ not-ready-remedy = { $reason ->
         [other-project] Put the same Compose and .env files on all nodes. If they are new, restart the service.
         [other-image] Put the same image on all nodes. If it is new, restart the service.
         [no-room] Free space on Docker's disk there; see: docker system df
-        [no-network] Create it there: docker network create { $name }
+        [no-network] sfha creates it once the project runs. If it stays missing, free its subnet on that node, and stop the containers that use a network of that name.
         [no-volume] Create it there, with the same options: docker volume create { $name }
         [no-path] Copy it to that node.
         [other-docker-root] Give Docker the same data-root on all nodes.

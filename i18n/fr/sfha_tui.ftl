@@ -1478,7 +1478,7 @@ not-ready-remedy = { $reason ->
         [other-project] Mettez les mêmes fichiers Compose et .env sur tous les nœuds. S’ils sont nouveaux, redémarrez le service.
         [other-image] Mettez la même image sur tous les nœuds. Si elle est nouvelle, redémarrez le service.
         [no-room] Libérez de la place sur le disque de Docker ; voir : docker system df
-        [no-network] Créez-le sur ce nœud : docker network create { $name }
+        [no-network] sfha le crée dès que le projet tourne. S’il manque toujours, libérez son sous-réseau sur ce nœud, et arrêtez les conteneurs qui utilisent un réseau de ce nom.
         [no-volume] Créez-le sur ce nœud, avec les mêmes options : docker volume create { $name }
         [no-path] Copiez-le sur ce nœud.
         [other-docker-root] Donnez à Docker le même data-root sur tous les nœuds.

@@ -52,7 +52,7 @@ codes! {
         OtherImage = "other-image",
         /// Docker's disk has no room to fetch that image from the holder.
         NoRoom = "no-room",
-        /// An external network of the project is missing.
+        /// A network of the project is missing or unfit, and sfha cannot create it.
         NoNetwork = "no-network",
         /// An external volume of the project is missing.
         NoVolume = "no-volume",

@@ -38,6 +38,7 @@ mod leftovers;
 mod model;
 mod mounts;
 mod namesakes;
+mod networks;
 mod notes;
 mod obstacles;
 mod options;

@@ -16,6 +16,7 @@ use self::http::{request, send, text};
 
 mod http;
 pub mod images;
+pub mod networks;
 pub mod output;
 
 pub const SOCKET: &str = "/run/docker.sock";
@@ -279,11 +280,6 @@ pub async fn create_volume(description: &Value) -> io::Result<()> {
 /// Removes a stopped container. Its volumes stay.
 pub async fn remove(id: &str) -> io::Result<()> {
     call(Method::DELETE, &format!("/containers/{id}"), "", CHANGE_TIMEOUT).await.map(drop)
-}
-
-/// By its name or its ID.
-pub async fn has_network(name: &str) -> io::Result<bool> {
-    Ok(call(Method::GET, &format!("/networks/{}", escaped(name)), "", ANSWER_TIMEOUT).await?.is_some())
 }
 
 /// Removes the networks of a project on which no container runs.

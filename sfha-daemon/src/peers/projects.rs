@@ -54,6 +54,7 @@ pub async fn follow(api: Api, wanted: watch::Sender<Versions>) {
         );
         all.retain(|name, _| {
             state.services.contains_key(name)
+                && state.allows(name, api.node.me)
                 && !state.stopped.contains(name)
                 && asked.get(name) != Some(&api.node.me)
         });

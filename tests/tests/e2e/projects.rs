@@ -124,8 +124,7 @@ fn a_node_that_differs_is_not_ready(cluster: &Cluster) {
     let (first, second) = (cluster.node(0), cluster.node(1));
     wait_lack(cluster, 1, Some(Obstacle::NoProject));
     run(second, "echo TOKEN=second >settings; touch /root/db-ready");
-    wait_lack(cluster, 1, Some(Obstacle::NoNetwork));
-    run(second, "docker network create proxy");
+    wait_said(second, "docker network ls", "proxy");
     wait_lack(cluster, 1, Some(Obstacle::NoPath));
     // The holder's files only count once it runs them.
     run(first, "echo TOKEN=second >settings");
@@ -139,7 +138,7 @@ fn a_node_that_differs_is_not_ready(cluster: &Cluster) {
 
 fn leftovers_and_second_copies_do_no_harm(cluster: &Cluster) {
     assert_eq!(moved(cluster, "wiki", &[]), 1);
-    run(cluster.node(0), "docker network prune --force; docker network create proxy");
+    run(cluster.node(0), "docker network prune --force");
     wait_lack(cluster, 0, None);
     assert_eq!(moved(cluster, "wiki", &[]), 0);
     wait_wiki(cluster, "no failure", |it| it.failures == 0);

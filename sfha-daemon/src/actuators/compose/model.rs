@@ -166,6 +166,18 @@ impl Model {
         self.volume(key)["name"].as_str().map_or_else(usual, str::to_owned)
     }
 
+    /// An entry of the project's `networks:`.
+    pub fn network(&self, key: &str) -> &Value {
+        &self.document["networks"][key]
+    }
+
+    /// Docker's name for that entry.
+    pub fn network_name(&self, key: &str) -> String {
+        let named =
+            self.network(key)["name"].as_str().or((self.network(key)["external"] == true).then_some(key));
+        named.map_or_else(|| format!("{}_{key}", self.name), str::to_owned)
+    }
+
     /// The image of a service, also if it is built.
     pub fn image_of(&self, service: &str) -> String {
         let separator = if self.is_of_version_1() { '_' } else { '-' };

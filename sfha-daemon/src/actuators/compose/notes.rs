@@ -22,6 +22,8 @@ pub enum Note {
     Settings,
     /// The version that runs.
     Version,
+    /// The networks of the last run, on any node.
+    Networks,
     /// [`Problems`].
     Problems,
     /// The IDs of the containers whose health check has ever passed.

@@ -31,13 +31,20 @@ pub struct Candidate<'a> {
 
 impl Candidate<'_> {
     pub async fn lack(&self) -> io::Result<Option<Lack>> {
+        // An operator may be replacing a network of a stopped project. Its next start creates what is missing then.
+        let network = match self.wanted.is_some() || self.project.networks().is_empty() {
+            true => self.project.provide_networks(self.model, false).await?,
+            false => None,
+        };
         let found = if let Some(found) = self.image().await? {
             Some(found)
         } else if let Namesakes::Clash(other) = self.project.namesakes(self.model).await? {
             Some((Obstacle::NameTaken, other))
         } else if let Some(folder) = data::misplaced(self.stores, self.replicated) {
             Some((Obstacle::OtherDockerRoot, folder.clone()))
-        } else if let Some(found) = self.external().await? {
+        } else if let Some(name) = network {
+            Some((Obstacle::NoNetwork, name))
+        } else if let Some(found) = self.external_volume().await? {
             Some(found)
         } else if let Some(path) = self.missing_path().await? {
             Some((Obstacle::NoPath, path))
@@ -64,15 +71,7 @@ impl Candidate<'_> {
         Ok(None)
     }
 
-    async fn external(&self) -> io::Result<Option<(Obstacle, String)>> {
-        for (key, network) in self.model.section("networks") {
-            let name = network["name"].as_str().unwrap_or(key);
-            let is_used =
-                key == "default" || self.model.services().any(|(_, it)| it["networks"].get(key).is_some());
-            if network["external"] == true && is_used && !docker::has_network(name).await? {
-                return Ok(Some((Obstacle::NoNetwork, name.to_owned())));
-            }
-        }
+    async fn external_volume(&self) -> io::Result<Option<(Obstacle, String)>> {
         for (key, volume) in self.model.section("volumes") {
             let name = self.model.volume_name(key);
             let is_replicated = is_inside(&self.info.folder_of_volume(&name), self.replicated);

@@ -82,6 +82,7 @@ pub async fn watch_projects(
         }
         for removed in earlier.values() {
             removed.project.forget(Note::Model);
+            removed.project.forget(Note::Networks);
             removed.project.forget_approval().await;
         }
         findings.send_replace(Findings { containers: container_problems(&state), ..found });
@@ -125,6 +126,9 @@ impl Watcher {
         docker::ping().await.inspect_err(|_| self.info = None)?;
         self.refresh().await;
         let project = &self.project;
+        if let Some(version) = wanted.filter(|it| it.networks != project.networks()) {
+            project.note(Note::Networks, &version.networks);
+        }
         let model = match self.read.as_ref().map(|it| &it.model) {
             Some(Ok(model)) => model,
             // Its files come with the first copy.

@@ -109,6 +109,8 @@ impl Project {
         }
         let (old, mut model) = (self.tidy(&written).await?, written.clone());
         data::adopt_volumes(&mut model, &info, &settings.replicated).await?;
+        // Compose reports a network that is still missing.
+        self.provide_networks(&model, true).await?;
         version::use_fetched(&mut model).await?;
         let parent = if info.uses_systemd() { self.slice.clone() } else { self.group() };
         let passed = self.noted(Note::Passed).unwrap_or_default();
@@ -201,7 +203,9 @@ impl Run<'_> {
     /// Only returns with an error.
     async fn serve(&mut self, written: &Model) -> Result<()> {
         let version = Version::of(written, self.watched.iter().map(|it| &it.container)).await;
-        self.project.note(Note::Version, &version.context(ProjectFailure::NoDocker)?);
+        let version = version.context(ProjectFailure::NoDocker)?;
+        self.project.note(Note::Networks, &version.networks);
+        self.project.note(Note::Version, &version);
         let mut is_ready = false;
         loop {
             ensure!(!self.watched.iter().all(Watched::is_done), ProjectFailure::NothingRuns);

@@ -8,7 +8,9 @@ use serde::{Deserialize, Serialize};
 
 use super::inputs::Digest;
 use super::model::Model;
+use super::networks;
 use crate::io::docker::images::{self, Image};
+use crate::io::docker::networks::Network;
 use crate::io::docker::{Container, Info};
 
 /// What a transfer of an image leaves free on Docker's disk.
@@ -25,6 +27,8 @@ pub struct Version {
     files: Option<Digest>,
     /// By the names that the project gives them.
     pub(crate) images: BTreeMap<String, Image>,
+    #[serde(default)]
+    pub(super) networks: Vec<Network>,
 }
 
 impl fmt::Debug for Version {
@@ -47,6 +51,7 @@ impl Version {
             resolved: model.digest(),
             files: model.inputs.is_complete.then_some(model.inputs.digest),
             images: all,
+            networks: networks::of_holder(model).await,
         })
     }
 

@@ -1,0 +1,64 @@
+//! Docker's networks.
+
+use std::collections::BTreeMap;
+use std::io;
+
+use ipnet::IpNet;
+use reqwest::Method;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::{CHANGE_TIMEOUT, call, escaped, get};
+
+/// What it takes to create the same network again.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "PascalCase")]
+pub struct Network {
+    pub name: String,
+    pub driver: String,
+    pub scope: String,
+    internal: bool,
+    attachable: bool,
+    #[serde(rename = "EnableIPv6")]
+    enable_ipv6: bool,
+    #[serde(rename = "IPAM")]
+    pub ipam: Value,
+    options: Value,
+    labels: Option<BTreeMap<String, String>>,
+}
+
+impl Network {
+    /// Its containers only reach each other on one node.
+    pub fn is_bridge(&self) -> bool {
+        self.driver == "bridge"
+    }
+
+    pub fn subnets(&self) -> impl Iterator<Item = IpNet> {
+        self.ipam["Config"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .filter_map(|it| it["Subnet"].as_str()?.parse().ok())
+    }
+
+    /// Its key in the Compose project that has created it.
+    pub fn compose_key(&self) -> Option<&String> {
+        self.labels.as_ref()?.get("com.docker.compose.network")
+    }
+}
+
+/// Docker would also find a network whose ID begins with that name, such as `db`.
+pub async fn inspect(name: &str) -> io::Result<Option<Network>> {
+    Ok(get::<Network>(&format!("/networks/{}", escaped(name))).await?.filter(|it| it.name == name))
+}
+
+pub async fn create(network: &Network) -> io::Result<()> {
+    let mut body = serde_json::to_value(network)?;
+    body["CheckDuplicate"] = true.into();
+    call(Method::POST, "/networks/create", &body.to_string(), CHANGE_TIMEOUT).await.map(drop)
+}
+
+/// Docker refuses while a container runs on it.
+pub async fn remove(name: &str) -> io::Result<()> {
+    call(Method::DELETE, &format!("/networks/{}", escaped(name)), "", CHANGE_TIMEOUT).await.map(drop)
+}
