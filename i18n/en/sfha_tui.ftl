@@ -164,6 +164,10 @@ concern-no-leader = No leader.
 concern-maintenance = Maintenance: failovers, starts and stops are suspended.
 concern-maintenance-until = Maintenance (ends { $at }): failovers, starts and stops are suspended.
 concern-maintained = In maintenance, without failover: { $names }.
+concern-missing-tie = { $kind ->
+        [folder] { $name } uses { $shared }, which only follows { $other }.
+       *[network] { $name } and { $other } share the Docker network { $shared }, and a move would separate them.
+    } To keep them together: sfha service set { $name } --with { $with }
 concern-stopped = { $name } was stopped by an operator. To start it: sfha service start { $name }
 concern-versions = Nodes run different versions of sfha: { $nodes }.
 concern-offline = { $count ->

@@ -166,6 +166,10 @@ concern-no-leader = Pas de leader.
 concern-maintenance = Maintenance : bascules, démarrages et arrêts suspendus.
 concern-maintenance-until = Maintenance (fin : { $at }) : bascules, démarrages et arrêts suspendus.
 concern-maintained = En maintenance, sans bascule : { $names }.
+concern-missing-tie = { $kind ->
+        [folder] { $name } utilise { $shared }, qui ne suit que { $other }.
+       *[network] { $name } et { $other } partagent le réseau Docker { $shared }, et une bascule les séparerait.
+    } Pour les garder ensemble : sfha service set { $name } --with { $with }
 concern-stopped = { $name } a été arrêté par un opérateur. Pour le démarrer : sfha service start { $name }
 concern-versions = Versions de sfha différentes : { $nodes }.
 concern-offline = { $count ->

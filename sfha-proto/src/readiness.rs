@@ -16,6 +16,17 @@ pub struct NotReady {
     pub name: Option<String>,
 }
 
+/// Two services that have to run on one node.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct MissingTie {
+    /// The other service.
+    pub service: String,
+    /// The path of a folder, or the name of a Docker network.
+    pub shared: String,
+    /// The value of `with` that keeps them together.
+    pub with: Vec<String>,
+}
+
 codes! {
     /// Why a node could not take a resource now.
     Obstacle {

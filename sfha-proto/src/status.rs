@@ -386,6 +386,9 @@ pub struct ServiceStatus {
     /// The containers of its Compose project that are in trouble, by their service in the project.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub container_problems: BTreeMap<String, ContainerProblem>,
+    /// Its Compose project shares something with another service, and nothing keeps the two together.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub missing_tie: Option<crate::readiness::MissingTie>,
     /// Nodes that do not have its unit, or have it masked. It never runs there.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub without_unit: Vec<String>,

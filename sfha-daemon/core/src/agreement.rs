@@ -9,4 +9,5 @@ pub mod message;
 pub mod placement;
 pub mod replication;
 pub mod sync;
+pub mod ties;
 pub mod vouching;

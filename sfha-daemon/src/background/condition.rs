@@ -44,12 +44,18 @@ pub async fn report(
             () = clock::pause(INTERVAL) => false,
             Ok(_) = projects.wait_for(|it| it.lacks != reported.lacks) => true,
         };
-        let Findings { lacks, local_data, containers, foreign } = projects.borrow().clone();
+        let Findings { lacks, local_data, missing_ties, containers, foreign } = projects.borrow().clone();
         for name in foreign {
             core.found_running(name).await;
         }
-        let mut found =
-            Condition { disk: reported.disk.clone(), lacks, local_data, containers, ..Condition::default() };
+        let mut found = Condition {
+            disk: reported.disk.clone(),
+            lacks,
+            local_data,
+            missing_ties,
+            containers,
+            ..Condition::default()
+        };
         if round == 0 {
             let folder = folder.clone();
             found.disk = tokio::task::spawn_blocking(move || disk_fault(&folder)).await.unwrap_or_default();

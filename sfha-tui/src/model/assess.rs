@@ -322,6 +322,9 @@ fn others(status: &ClusterStatus, found: &mut Vec<Concern>) {
     {
         let about = About::Service(service.name.clone());
         found.extend(of_service(service, status));
+        if let Some(tie) = &service.missing_tie {
+            push(found, &about, Tone::Warn, words::readiness::missing_tie(&service.name, tie));
+        }
         for text in words::remains::sentences(service) {
             push(found, &about, Tone::Bad, text);
         }

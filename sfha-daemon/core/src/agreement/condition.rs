@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use sfha_proto::readiness::Obstacle;
+use sfha_proto::readiness::{MissingTie, Obstacle};
 use sfha_proto::status::{ContainerProblem, DiskFault};
 
 /// It goes into the status; only its [`Weakness`] counts in placement. The default is a node on which all is well.
@@ -27,6 +27,9 @@ pub struct Condition {
     pub lacks: BTreeMap<String, (Obstacle, Option<String>)>,
     /// The volumes and folders that a Compose project would leave behind on this node, by service.
     pub local_data: BTreeMap<String, Vec<String>>,
+    /// By service.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub missing_ties: BTreeMap<String, MissingTie>,
     /// The containers that are in trouble, by service and by their name in its Compose project.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub containers: BTreeMap<String, BTreeMap<String, ContainerProblem>>,

@@ -6,9 +6,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use sfha_core::ClusterState;
+use sfha_core::agreement::ties::{self, Needs};
 use sfha_core::config::resources::Service;
 use sfha_core::state::sharing::Files;
-use sfha_proto::readiness::Obstacle;
+use sfha_proto::readiness::{MissingTie, Obstacle};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -39,6 +40,8 @@ pub struct Findings {
     pub lacks: BTreeMap<String, Lack>,
     /// Only where the operator has not set `local_data`.
     pub local_data: BTreeMap<String, Vec<String>>,
+    /// What it shares with a service that a move could separate from it.
+    pub missing_ties: BTreeMap<String, MissingTie>,
     /// Of the projects that run here.
     pub containers: BTreeMap<String, Problems>,
     /// The projects that were started here without sfha.
@@ -71,12 +74,14 @@ pub async fn watch_projects(
         let state = Arc::clone(&states.borrow_and_update());
         let versions = wanted.borrow_and_update().clone();
         let (mut found, mut earlier) = (Findings::default(), std::mem::take(&mut watchers));
+        let mut needs = BTreeMap::new();
         for (name, service) in &state.services {
             let Some(project) = Project::of(&service.unit) else { continue };
             let mut watcher =
                 earlier.remove(&service.unit).unwrap_or(Watcher { project, read: None, info: None });
-            let lack =
-                watcher.look(name, service, &state.files_of(name), versions.get(name), &mut found).await;
+            let lack = watcher
+                .look(name, service, &state.files_of(name), versions.get(name), &mut found, &mut needs)
+                .await;
             found.lacks.extend(lack.unwrap_or(Some((Obstacle::NoDocker, None))).map(|it| (name.clone(), it)));
             watchers.insert(service.unit.clone(), watcher);
         }
@@ -84,6 +89,9 @@ pub async fn watch_projects(
             removed.project.forget(Note::Model);
             removed.project.forget(Note::Networks);
             removed.project.forget_approval().await;
+        }
+        if !needs.is_empty() {
+            found.missing_ties = ties::missing(&state, &needs);
         }
         findings.send_replace(Findings { containers: container_problems(&state), ..found });
         tokio::select! {
@@ -122,6 +130,7 @@ impl Watcher {
         files: &Files,
         wanted: Option<&Version>,
         found: &mut Findings,
+        needs: &mut BTreeMap<String, Needs>,
     ) -> io::Result<Option<Lack>> {
         docker::ping().await.inspect_err(|_| self.info = None)?;
         self.refresh().await;
@@ -157,6 +166,8 @@ impl Watcher {
         if !service.local_data && !left.is_empty() {
             found.local_data.insert(name.to_owned(), left);
         }
+        let networks = project.networks().into_iter().filter(|it| it.is_bridge()).map(|it| it.name).collect();
+        needs.insert(name.to_owned(), Needs { paths: project.paths(model, info, &stores).await?, networks });
         Candidate { project, model, info, stores: &stores, replicated, excluded, follows, wanted }
             .lack()
             .await

@@ -4,7 +4,7 @@ use super::{App, Kind};
 use crate::text::t;
 
 /// The words of a command, in their order. The first match counts.
-const COMMANDS: [(&str, Kind); 22] = [
+const COMMANDS: [(&str, Kind); 23] = [
     ("failover --accept-loss", Kind::AcceptLoss),
     ("failover", Kind::Failover),
     ("firewall", Kind::Firewall),
@@ -21,6 +21,7 @@ const COMMANDS: [(&str, Kind); 22] = [
     ("service rebuild", Kind::Rebuild),
     ("service remove", Kind::ServiceRemove),
     ("service restart --all-copies", Kind::RestartCopies),
+    ("service set", Kind::ServiceSet),
     ("service start", Kind::ServiceStart),
     ("stonith confirm", Kind::Confirm),
     ("stonith setup", Kind::Setup),

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use sfha_proto::readiness::{Obstacle, Readiness};
+use sfha_proto::readiness::{MissingTie, Obstacle, Readiness};
 use sfha_proto::safety::{SinglePoint, SinglePointCause};
 
 use super::{Tone, some_of};
@@ -131,4 +131,17 @@ pub fn single_point(point: &SinglePoint) -> String {
         SinglePointCause::Relay => t!("concern-only-relay", node = node, names = names),
         _ => t!("concern-only-node", node = node, names = names),
     }
+}
+
+pub fn missing_tie(name: &str, tie: &MissingTie) -> String {
+    let (kind, other) =
+        (if tie.shared.starts_with('/') { "folder" } else { "network" }, tie.service.as_str());
+    t!(
+        "concern-missing-tie",
+        name = name,
+        other = other,
+        kind = kind,
+        shared = visible(&tie.shared),
+        with = tie.with.join(",")
+    )
 }

@@ -95,6 +95,8 @@ impl View<'_> {
             container_problems: holder
                 .and_then(|id| self.local.conditions.condition_of(self, id)?.containers.get(name).cloned())
                 .unwrap_or_default(),
+            missing_tie: holder
+                .and_then(|id| self.local.conditions.condition_of(self, id)?.missing_ties.get(name).cloned()),
             without_unit: without_unit.into_iter().map(named).collect(),
             ready_on: Vec::new(),
             not_ready: Vec::new(),
