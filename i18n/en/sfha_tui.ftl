@@ -3667,6 +3667,7 @@ operation = { $kind ->
        *[other] Operation “{ $kind }” on { $name }
     }
 operation-step = { $step ->
+        [queued] waiting for its turn
         [address] finishing, once its VIP is active if it has one
         [precopy] copying the files on { $nodes } while the application runs
         [import] the application is stopped while { $nodes } copies the rest and waits for open files
@@ -3690,6 +3691,7 @@ operation-progress = { $percent ->
 operation-failed = { $title } has failed. { $problem ->
         [refused] A step was refused.
         [cancelled] An operator's command has cancelled it.
+        [no-dependency] A service that it needs does not run. The application goes on without sfha.
         [no-address] No node could serve the VIP.
         [not-stopped] The service has not stopped on { $nodes }. Its files are unchanged.
         [primary-lost] The copy on { $nodes } was lost or replaced first. The files are unchanged; choose a snapshot again.

@@ -3682,6 +3682,7 @@ operation = { $kind ->
        *[other] Opération « { $kind } » sur { $name }
     }
 operation-step = { $step ->
+        [queued] en attente de son tour
         [address] dernière étape, dès que son éventuelle VIP est active
         [precopy] copie des fichiers sur { $nodes }, application en marche
         [import] application arrêtée, le temps que { $nodes } copie le reste et attende les fichiers ouverts
@@ -3705,6 +3706,7 @@ operation-progress = { $percent ->
 operation-failed = { $title } : échec. { $problem ->
         [refused] Une étape a été refusée.
         [cancelled] Une commande d’un opérateur a annulé l’opération.
+        [no-dependency] Un service dont il dépend ne tourne pas. L’application continue sans sfha.
         [no-address] Aucun nœud n’a pu porter la VIP.
         [not-stopped] Le service ne s’est pas arrêté sur { $nodes }. Ses fichiers sont inchangés.
         [primary-lost] La copie de { $nodes } a été perdue ou remplacée entre-temps. Les fichiers sont inchangés ; choisissez de nouveau un instantané.

@@ -80,6 +80,8 @@ codes! {
 codes! {
     /// How far an operation is.
     OperationStep {
+        /// Other services are added first.
+        Queued = "queued",
         /// The new VIP has to work before the service is added.
         Address = "address",
         /// The files are copied into or out of the volume while the application runs.
@@ -115,6 +117,8 @@ codes! {
         Cancelled = "cancelled",
         /// No node could serve the new VIP.
         NoAddress = "no-address",
+        /// A resource that the new service goes with does not run.
+        NoDependency = "no-dependency",
         NotStopped = "not-stopped",
         /// The primary was lost before its files were changed.
         PrimaryLost = "primary-lost",

@@ -87,7 +87,7 @@ pub fn cancel(state: &ClusterState, service: &str, operation: &Operation) -> Cha
         service: service.to_owned(),
         after: Some(operation.version),
         operation: Some(Operation { version: operation.version + 1, end, ..operation.clone() }),
-        command: undo(service, &operation.task).filter(|it| state.after(it).is_ok()),
+        command: undo(state, service, &operation.task).filter(|it| state.after(it).is_ok()),
     }
 }
 
@@ -149,6 +149,11 @@ impl Runner {
             return (elapsed >= if *end == End::Done { DONE_SHOWN } else { FAILURE_SHOWN })
                 .then(|| record(None, None));
         }
+        // Many additions may be queued, and a status takes time.
+        if addition::is_queued(state, &operation.task) {
+            self.step = Some((operation.version, now));
+            return None;
+        }
         let facts = Facts { name, core, state, status: core.status(), now, elapsed };
         // In a maintenance, the service of a restore could not be started again.
         let is_suspended =
@@ -174,7 +179,7 @@ impl Runner {
             Verdict::Fail(problem, nodes) => {
                 let error = refusal.and_then(|it| serde_json::to_string(&it).ok());
                 // An operator may have done that already, or may use the VIP by now.
-                let undo = undo(name, &operation.task).filter(|it| state.after(it).is_ok());
+                let undo = undo(state, name, &operation.task).filter(|it| state.after(it).is_ok());
                 record(Some(Operation { end: Some(End::Failed { problem, nodes, error }), ..next }), undo)
             }
         })
@@ -198,9 +203,13 @@ impl Runner {
     }
 }
 
-fn undo(name: &str, task: &Task) -> Option<Command> {
+fn undo(state: &ClusterState, name: &str, task: &Task) -> Option<Command> {
     match task {
-        Task::Add(task) => task.vip.clone().map(|name| Command::RemoveVip { name }),
+        Task::Add(task) => task
+            .vip
+            .clone()
+            .filter(|vip| !addition::is_awaited(state, vip, name))
+            .map(|name| Command::RemoveVip { name }),
         Task::Restore(task) => task.must_start.then(|| restore::set_stopped(name, false)),
         Task::Remove(_) | Task::RestartCopies(_) => None,
     }

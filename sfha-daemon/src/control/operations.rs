@@ -39,7 +39,7 @@ pub(super) async fn add(
     let Some(vip) = vip else {
         let (name, (command, _)) =
             (service.name.clone(), new_service::plan(runtime, &runtime.core.state(), service).await?);
-        return begin(runtime, &name, (addition(None, command).await, None)).await;
+        return begin(runtime, &name, (Task::Add(addition(None, command).await), None)).await;
     };
     // The VIP would not start.
     if runtime.core.state().maintenance {
@@ -52,24 +52,25 @@ pub(super) async fn add(
     let with_vip = || runtime.core.state().after(&cluster_requests::add_vip(runtime, vip.clone())?);
     service.settings.with.get_or_insert_default().push(vip.name.clone());
     let (command, _) = new_service::plan(runtime, &with_vip()?, service).await?;
-    let task = addition(Some(vip.name.clone()), command).await;
+    let task = Task::Add(addition(Some(vip.name.clone()), command).await);
     // The settings may have changed during a long survey.
     let (revision, mut configured) = (runtime.core.state().revision, Box::new(with_vip()?.configured()));
     set_vip(&mut configured, &vip.name, &settings)?;
     begin(runtime, &name, (task, Some(Command::Configure { revision, configured }))).await
 }
 
-async fn addition(vip: Option<String>, command: Command) -> Task {
+pub(super) async fn addition(vip: Option<String>, command: Command) -> Addition {
     let origins = match &command {
         Command::AddService { service, .. } if service.volume().is_some() => volume::origins(service).await,
         _ => None,
     };
-    Task::Add(Addition {
+    Addition {
         vip,
         command: Box::new(command),
         origins: origins.unwrap_or_default(),
         precopy: None,
-    })
+        follows: None,
+    }
 }
 
 pub(super) async fn remove(runtime: &Runtime, params: NameParams) -> Result<Begun, Failure> {

@@ -24,7 +24,7 @@ const PUBLIC: &str = "
 
     address all answer by ca-file cause cluster code endpoint fenced fingerprints guest held lan_address links mtu
     network next_key node off old_key path phase profile proof public_key resources restart_unit stage trust version
-    what data_id site do end login problem snapshot step";
+    what data_id site do end login problem snapshot step follows";
 
 const PUBLIC_ENDS: [&str; 3] = ["_file", "_ms", "_timeout"];
 

@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use sfha_core::state::mesh::MTU;
 use sfha_proto::config::FileState;
 use sfha_proto::fencing::{FencingPhase, FencingSummary};
-use sfha_proto::operation::OperationProblem;
+use sfha_proto::operation::{OperationProblem, OperationStep};
 use sfha_proto::readiness::{NotReady, Obstacle};
 use sfha_proto::safety::SinglePointCause;
 use sfha_proto::status::{
@@ -273,7 +273,12 @@ fn vips(status: &ClusterStatus, found: &mut Vec<Concern>) {
 }
 
 fn operations(status: &ClusterStatus, found: &mut Vec<Concern>) {
+    let mut has_queue = false;
     for operation in status.operations.iter().filter(|it| !it.has_ended()) {
+        // One line stands for the whole queue.
+        if operation.step == OperationStep::Queued && std::mem::replace(&mut has_queue, true) {
+            continue;
+        }
         push(found, &About::Cluster, Tone::Warn, words::operations::progress(operation));
     }
 }

@@ -1,13 +1,30 @@
 //! Adds a service once its new VIP works. Added at once, it would stop, and wait for an address that may never come.
 
-use sfha_proto::operation::OperationProblem::{Cancelled, NoAddress};
-use sfha_proto::status::VipState;
+use std::time::Duration;
+
+use sfha_proto::operation::OperationProblem::{Cancelled, NoAddress, NoDependency};
+use sfha_proto::status::{ServiceState, VipState};
 
 use super::{Facts, IDLE_TIMEOUT, Runner, STEP_TIMEOUT, Verdict};
 use crate::ids::NodeId;
 use crate::state::ClusterState;
 use crate::state::command::Command;
 use crate::state::operation::{Addition, Precopy, Task};
+
+/// How long a queued addition waits for a service that neither runs nor copies files.
+const TURN_TIMEOUT: Duration = Duration::from_secs(120);
+
+/// The addition before this one is still under way.
+pub(super) fn is_queued(state: &ClusterState, task: &Task) -> bool {
+    let Task::Add(Addition { follows: Some(before), .. }) = task else { return false };
+    state.operations.get(before).is_some_and(|it| it.end.is_none())
+}
+
+/// The addition of another service than `except` still needs that new VIP.
+pub(super) fn is_awaited(state: &ClusterState, vip: &str, except: &str) -> bool {
+    let mut others = state.operations.iter().filter(|(name, it)| *name != except && it.end.is_none());
+    others.any(|(_, it)| matches!(&it.task, Task::Add(task) if task.vip.as_deref() == Some(vip)))
+}
 
 /// The node that has the files for the volume of that new service.
 fn source_of(state: &ClusterState, name: &str, command: &Command) -> Option<NodeId> {
@@ -16,7 +33,30 @@ fn source_of(state: &ClusterState, name: &str, command: &Command) -> Option<Node
 }
 
 impl Runner {
+    /// An application goes on without sfha, rather than stop and wait for a folder that is not there.
+    fn await_turn(&mut self, facts: &Facts<'_>, task: &Addition, before: &String) -> Verdict {
+        let next = Verdict::Advance(Task::Add(Addition { follows: None, ..task.clone() }), None);
+        let Command::AddService { service, .. } = &*task.command else { return next };
+        let down = || facts.status.services.iter().filter(|it| it.state != ServiceState::Active);
+        let needed = down().find(|it| service.with.contains(&it.name));
+        let starting = down().find(|it| it.name == *before && it.state != ServiceState::Failed);
+        let failure = Verdict::Fail(NoDependency, Vec::new());
+        match needed.or(starting) {
+            _ if service.with.iter().any(|it| !facts.status.readiness().any(|known| known.name == it)) => {
+                failure
+            }
+            Some(awaited) => {
+                let is_stuck = awaited.copies.iter().all(|it| it.percent.is_none());
+                self.wait(facts, is_stuck, TURN_TIMEOUT, if needed.is_some() { failure } else { next })
+            }
+            None => next,
+        }
+    }
+
     pub(super) fn add(&mut self, facts: &Facts<'_>, task: &Addition) -> Verdict {
+        if let Some(before) = &task.follows {
+            return self.await_turn(facts, task, before);
+        }
         let advance = |precopy| Task::Add(Addition { precopy: Some(precopy), ..task.clone() });
         if let Some(precopy) = &task.precopy {
             return self.precopy(facts, precopy, (&task.command, &task.origins), advance);

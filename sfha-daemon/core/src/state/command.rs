@@ -222,6 +222,10 @@ pub enum Command {
     Operation {
         change: Box<Change>,
     },
+    /// All of them take effect, or none.
+    Operations {
+        changes: Vec<Change>,
+    },
     /// A step of the renewal of the cluster's secret.
     Secret {
         command: SecretCommand,
@@ -331,6 +335,7 @@ impl ClusterState {
             Command::RecordRun { service, run } => self.record_run(service, run)?,
             Command::Copies { service, command } => self.change_copies(service, command)?,
             Command::Operation { change } => self.change_operation(change)?,
+            Command::Operations { changes } => self.change_operations(changes)?,
             Command::Secret { command } => self.change_secret(command)?,
             Command::SetHosts { on } => change(&mut self.hosts, on, "hosts")?,
             Command::Fencing { command } => {

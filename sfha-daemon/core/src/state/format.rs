@@ -56,7 +56,7 @@ impl ClusterState {
             Command::SetProfile { .. } => EXTENDED_STATE_FORMAT,
             // The first release stores such a check, but drops it from this command.
             Command::AddService { check: Some(_), .. } => EXTENDED_STATE_FORMAT,
-            Command::Operation { .. } => Feature::Operations.format(),
+            Command::Operation { .. } | Command::Operations { .. } => Feature::Operations.format(),
             Command::SetSite { .. } => Feature::Sites.format(),
             Command::SetWitness { .. } => Feature::Witnesses.format(),
             Command::PinProfile { .. } => Feature::RoundTrips.format(),

@@ -43,6 +43,9 @@ pub struct Addition {
     pub origins: BTreeMap<String, String>,
     /// `None` until that step.
     pub precopy: Option<Precopy>,
+    /// The service that is added before this one, so that one application at a time is copied and restarted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub follows: Option<String>,
 }
 
 /// The progress of the slowest node, and the nodes that are not done.
@@ -138,6 +141,13 @@ impl Change {
 }
 
 impl ClusterState {
+    pub(super) fn change_operations(&mut self, changes: &[Change]) -> Result<(), Failure> {
+        let mut next = self.clone();
+        changes.iter().try_for_each(|change| next.change_operation(change))?;
+        *self = next;
+        Ok(())
+    }
+
     pub(super) fn change_operation(&mut self, change: &Change) -> Result<(), Failure> {
         let mut operations = self.operations.clone();
         change.apply_to(&mut operations)?;
@@ -166,6 +176,9 @@ impl Operation {
                 (OperationKind::Add, (OperationStep::Precopy, None), None)
             }
             Task::Remove(_) => (OperationKind::Remove, (OperationStep::Precopy, None), None),
+            Task::Add(Addition { follows: Some(_), .. }) => {
+                (OperationKind::Add, (OperationStep::Queued, None), None)
+            }
             Task::Add(_) => (OperationKind::Add, (OperationStep::Address, None), None),
             Task::Restore(it) => (OperationKind::Restore, it.shown_step(), Some(it.snapshot.clone())),
             Task::RestartCopies(it) => (OperationKind::RestartCopies, it.shown_step(), None),

@@ -84,7 +84,13 @@ impl Scene {
         let command = Box::new(add(Service { with: vec!["c".into()], ..Service::new("web.service") }));
         Self::new(lab, |_| {
             (
-                Task::Add(Addition { vip: Some("c".into()), command, origins: [].into(), precopy: None }),
+                Task::Add(Addition {
+                    vip: Some("c".into()),
+                    command,
+                    origins: [].into(),
+                    precopy: None,
+                    follows: None,
+                }),
                 Some(add_vip("c", 102)),
             )
         })
@@ -431,4 +437,24 @@ fn a_cancelled_removal_leaves_the_service_running() {
         .carry_out(Order::Record(Box::new(operation::cancel(&state, "db", &state.operations["db"]))))
         .unwrap();
     assert_eq!((scene.end(), scene.lab.holders("db")), (Some(Cancelled), vec![2]));
+}
+
+#[test]
+fn a_queued_service_is_only_added_once_what_it_needs_runs() {
+    for (starts, problem) in [(true, None), (false, Some(NoDependency))] {
+        let mut lab = Lab::new(3);
+        lab.slow.insert((1, Slow::Start));
+        let service = Box::new(Service::new("files.service"));
+        lab.propose(1, 1, Command::AddService { name: "files".into(), service, check: None });
+        let command = Box::new(add(Service { with: vec!["files".into()], ..Service::new("web.service") }));
+        let task =
+            Addition { vip: None, command, origins: [].into(), precopy: None, follows: Some("files".into()) };
+        let mut scene = Scene::new(lab, |_| (Task::Add(task), None));
+        scene.run(60);
+        assert_eq!(scene.steps, ["queued"]);
+        if starts {
+            scene.lab.finish(Slow::Start, Ok(()));
+        }
+        assert_eq!((scene.end(), scene.core().state().services.contains_key("db")), (problem, starts));
+    }
 }
