@@ -634,6 +634,12 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [volume-folder] it must be the absolute path of an existing folder of the application, not one of the system. In a Compose file, mount such a folder read-only.
         [exclude] name the absolute path of a folder that a Compose project mounts.
         [exclude-replicated] this folder is inside a replicated folder. To leave it out, move it elsewhere and mount it from there.
+        [protect-node] a witness or a node on standby runs no project. Put this node into service first.
+        [protect-vip] this VIP is not active, or this node cannot serve it. The status gives the reason.
+        [protect-address] sfha finds no free address on a private network that the servers share. Add a VIP with sfha vip add, and name it with --with.
+        [protect-elsewhere] the projects would go with this service, which does not run here. Start it, or move it first: sfha failover { $name } --to { $node }
+        [protect-folder] a project cannot be replicated from a folder of the system, or from one that has a mount. Move the project to a folder of its own.
+        [protect-room] all volumes together need this much in /var/lib/sfha-volumes, and { $node } has less. Make room there, leave folders out with --exclude, or choose a smaller --size.
         [volume-nested] this folder, or one above it, is replicated already. To use it, give this service --with and the name of the service that replicates it.
         [volume-dropped] a folder cannot leave its volume. Remove the service, then add it again.
         [volume-size] use a size (--size) of 512M to 16T, and at least a quarter more than the data.

@@ -650,6 +650,12 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [volume-folder] il faut le chemin absolu d’un dossier existant de l’application, et non du système. Dans un fichier Compose, montez un tel dossier en lecture seule.
         [exclude] indiquez le chemin absolu d’un dossier monté par un projet Compose.
         [exclude-replicated] ce dossier se trouve dans un dossier répliqué. Pour l’exclure, déplacez-le et montez-le depuis son nouvel emplacement.
+        [protect-node] un témoin ou un nœud en veille n’exécute aucun projet. Remettez d’abord ce nœud en service.
+        [protect-vip] cette VIP n’est pas active, ou ce nœud ne peut pas la porter. L’état du cluster en donne la raison.
+        [protect-address] sfha ne trouve aucune adresse libre sur un réseau privé commun aux serveurs. Ajoutez une VIP avec sfha vip add, et désignez-la avec --with.
+        [protect-elsewhere] les projets seraient associés à ce service, qui ne tourne pas ici. Démarrez-le, ou basculez-le d’abord : sfha failover { $name } --to { $node }
+        [protect-folder] un projet ne peut pas être répliqué depuis un dossier système, ni depuis un dossier qui contient un montage. Placez-le dans un dossier à lui.
+        [protect-room] c’est la place qu’exigent tous les volumes dans /var/lib/sfha-volumes, et { $node } en a moins. Libérez-y de la place, excluez des dossiers avec --exclude, ou réduisez --size.
         [volume-nested] ce dossier, ou un dossier parent, est déjà répliqué. Pour l’utiliser, associez ce service (--with) à celui qui le réplique.
         [volume-dropped] un dossier ne peut pas quitter son volume. Retirez le service, puis ajoutez-le de nouveau.
         [volume-size] indiquez une taille (--size) de 512M à 16T, qui dépasse d’au moins un quart celle des données.

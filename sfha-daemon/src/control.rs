@@ -24,6 +24,7 @@ pub mod metrics;
 mod new_service;
 pub mod operations;
 mod precopy;
+mod protect;
 mod settings_requests;
 mod simulate;
 mod volume_requests;

@@ -23,6 +23,7 @@ use crate::io::systemd::Systemd;
 pub(crate) mod addresses;
 mod containers;
 pub(crate) mod find;
+pub(crate) mod jobs;
 pub(crate) mod log;
 
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(10);

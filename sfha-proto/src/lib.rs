@@ -28,6 +28,7 @@ pub mod inspect;
 pub mod mesh;
 pub mod message;
 pub mod operation;
+pub mod protect;
 pub mod readiness;
 pub mod replication;
 pub mod safety;

@@ -73,6 +73,7 @@ fn schemas() -> BTreeMap<&'static str, String> {
         ("mesh-tokens", schema::<Versioned<Tokens<'_>>>("sfha mesh tokens --json")),
         ("nodes", schema::<Versioned<Nodes<'_>>>("sfha nodes --json")),
         ("propagate", schema::<Propagated>("sfha propagate --json")),
+        ("protect", schema::<Versioned<sfha_proto::protect::ProtectPlan>>("sfha protect --json")),
         ("qdevice-setup", schema::<Versioned<DeviceSetup<'_>>>("sfha qdevice setup --json")),
         ("qdevice-status", schema::<Versioned<DeviceStatus<'_>>>("sfha qdevice status --json")),
         ("reload", schema::<Reloaded<ReloadWarning>>("sfha reload --json")),

@@ -52,6 +52,7 @@ mod tests;
 mod tree;
 mod upkeep;
 
+pub use self::image::length_for;
 pub use crate::plan::volume::folder::{Content, first_unrestored, is_data_elsewhere};
 pub use backup::run;
 pub use protocol::{Destination, Order, Precopied, RELAY, Request, Survey, Unfit, socket};

@@ -20,6 +20,7 @@ use sfha_core::config::resources::{Service, default_start_timeout_ms};
 use sfha_core::config::volume::HOME;
 use sfha_core::refusal::invalid;
 use sfha_core::state::sharing::Files;
+use sfha_proto::protect::LeftKind;
 use sfha_proto::{ErrorCode, Failure};
 use tokio::time::Instant;
 use tracing::warn;
@@ -127,6 +128,19 @@ impl Project {
         let model = self.checked_model().await?;
         let stores = async { data::stores(&model, &docker::info().await?, &[]).await };
         Ok(data::left_behind(&stores.await.unwrap_or_default(), &[], excluded))
+    }
+
+    /// The devices of this node that it uses, and Docker's socket.
+    pub async fn devices(&self) -> Vec<(LeftKind, String)> {
+        let model = self.model().await.unwrap_or_default();
+        let devices = model.services().flat_map(|(_, it)| mounts::list(&it["devices"]));
+        let devices =
+            devices.filter_map(|it| it["source"].as_str().or_else(|| it.as_str()?.split(':').next()));
+        let classify = |path: &str| match path {
+            _ if path.ends_with("/docker.sock") => Some((LeftKind::DockerSocket, path.to_owned())),
+            _ => path.starts_with("/dev/").then(|| (LeftKind::Device, path.to_owned())),
+        };
+        devices.chain(model.mounts().filter_map(|it| it.source)).filter_map(classify).collect()
     }
 
     /// Compose only reads the project again if it may have changed.

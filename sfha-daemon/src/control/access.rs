@@ -39,7 +39,7 @@ pub fn required_right(request: &Request) -> Right {
         // The file has the same options, and only root may edit `config.yml`.
         Apply(_) | ConfigExport => Right::Root,
         Settings | ServiceSet(_) | VipSet(_) | CheckSet(_) | CheckRemove(_) | CheckTest(_) => Right::Write,
-        ServiceFind => Right::Write,
+        ServiceFind | OperationProtect(_) => Right::Write,
         // An application's log has its users' data.
         ServiceLogs(_) | ServiceInspect(_) => Right::Operate,
         MeshSetEndpoint(_) | ServiceAdd(_) | ServiceCheck(_) | ServiceRemove(_) => Right::Write,

@@ -383,6 +383,11 @@ fn has_kept(copy: &CopyStatus, name: &str) -> bool {
     copy.kept.iter().flatten().any(|path| path.rsplit('/').next() == Some(name))
 }
 
+/// Whether each of these nodes has room for that many bytes of new volumes. `name` is that of one of them.
+pub async fn check_room(runtime: &Runtime, name: &str, nodes: &[NodeId], bytes: u64) -> Result<(), Failure> {
+    check_nodes(runtime, name, nodes, None, Size(bytes)).await.map(drop)
+}
+
 /// A node that is away shows its problems in the status when it returns. The core refuses an older one.
 /// Returns what else uses the new folders.
 async fn check_nodes(

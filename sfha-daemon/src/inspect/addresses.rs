@@ -64,11 +64,12 @@ fn neighbours(state: &ClusterState, me: NodeId, own: IpNet) -> Option<Vec<(NodeI
     let is_private = matches!(own, IpNet::V4(it) if it.addr().is_private() && it.prefix_len() < 30);
     let is_mesh = state.mesh.as_ref().is_some_and(|it| it.network.contains(&own.addr()));
     // A single node has no neighbour that tells its LAN from a bridge of containers.
-    let is_known = state.nodes.len() > 1 || state.nodes.get(&me)?.addresses().any(|ip| ip == own.addr());
+    let is_known = state.nodes.values().filter(|it| !it.witness).count() > 1
+        || state.nodes.get(&me)?.addresses().any(|ip| ip == own.addr());
     if !is_private || is_mesh || !is_known {
         return None;
     }
-    let others = state.nodes.iter().filter(|(id, _)| **id != me);
+    let others = state.nodes.iter().filter(|(id, node)| **id != me && !node.witness);
     others.map(|(id, node)| Some((*id, node.addresses().find(|ip| own.contains(ip))?))).collect()
 }
 

@@ -17,7 +17,7 @@ use crate::actuators::compose::outline::Outline;
 use crate::io::systemd::{Listed, Systemd};
 use crate::io::{cgroups, docker};
 
-mod names;
+pub(crate) mod names;
 mod ports;
 
 use ports::Ports;

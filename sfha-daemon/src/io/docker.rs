@@ -212,6 +212,13 @@ pub async fn containers_of_all_projects() -> io::Result<Vec<Container>> {
     labelled(FOLDER_LABEL.to_owned()).await
 }
 
+/// The names of the running containers that Compose has not started.
+pub async fn containers_without_project() -> io::Result<Vec<String>> {
+    let all = get::<Vec<Value>>("/containers/json").await?.unwrap_or_default();
+    let others = all.iter().filter(|it| it["Labels"][FOLDER_LABEL].is_null());
+    Ok(others.filter_map(|it| Some(it["Names"][0].as_str()?.trim_start_matches('/').to_owned())).collect())
+}
+
 /// No containers where Docker is stopped or not installed. One that hangs stays an error.
 pub fn none_if_stopped(error: io::Error) -> io::Result<Vec<Container>> {
     match error.kind() {

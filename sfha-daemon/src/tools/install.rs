@@ -29,7 +29,7 @@ const PACKAGE_FILES: [&str; 3] =
 const COROSYNC: [&str; 2] = ["/usr/sbin/corosync", "/usr/local/sbin/corosync"];
 
 /// Paths below [`PREFIX`] unless they are absolute, and their contents.
-pub(super) const TEXTS: [(&str, &str); 12] = [
+pub(super) const TEXTS: [(&str, &str); 13] = [
     ("lib/systemd/system/sfha.service", include_str!("../../../assets/systemd/sfha.service")),
     ("lib/systemd/system/sfha-wg.service", include_str!("../../../assets/systemd/sfha-wg.service")),
     ("lib/systemd/system/sfha-guard.service", include_str!("../../../assets/systemd/sfha-guard.service")),
@@ -41,6 +41,7 @@ pub(super) const TEXTS: [(&str, &str); 12] = [
         "lib/systemd/system/sfha-compose@.service",
         include_str!("../../../assets/systemd/sfha-compose@.service"),
     ),
+    ("lib/systemd/system/sfha-folder@.service", include_str!("../../../assets/systemd/sfha-folder@.service")),
     ("lib/systemd/system/sfha-volume@.service", include_str!("../../../assets/systemd/sfha-volume@.service")),
     ("lib/systemd/system/sfha-hosts.service", include_str!("../../../assets/systemd/sfha-hosts.service")),
     (

@@ -21,6 +21,7 @@ use crate::fencing::{
 };
 use crate::history::HistoryParams;
 use crate::inspect::LogParams;
+use crate::protect::ProtectParams;
 use crate::replication::CopyParams;
 use crate::settings::{CheckSettings, CheckTestParams, ServiceSettings, SetParams, VipSettings};
 use crate::simulate::SimulateParams;
@@ -193,6 +194,8 @@ requests! {
     /// Adds a service, and a VIP that goes with it: both, or neither. Unlike with `service.add`, the application runs while its files
     /// are copied. The `operation.*` methods respond once the cluster has recorded the request. The status shows its steps.
     OPERATION_ADD "operation.add" OperationAdd(AdditionParams) -> "Begun"
+    /// Adds the Compose projects of this node, one after the other, with all that they share.
+    OPERATION_PROTECT "operation.protect" OperationProtect(ProtectParams) -> "ProtectPlan"
     /// Unlike with `service.remove`, the application runs while its files are copied. Either cancels an addition.
     OPERATION_REMOVE "operation.remove" OperationRemove(NameParams) -> "Begun"
     /// Stops a service, returns its volume to a snapshot, and starts it again.

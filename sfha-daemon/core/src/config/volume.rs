@@ -12,6 +12,9 @@ use crate::refusal::invalid;
 /// Has the images, and their mounts.
 pub const HOME: &str = "/var/lib/sfha-volumes";
 
+/// The template of the unit of a service that only replicates a folder for Compose projects.
+pub const FOLDER_UNIT: &str = "sfha-folder@";
+
 pub const MAX_FOLDERS: usize = 64;
 
 pub const INTERVAL_RANGE_MS: RangeInclusive<u64> = 500..=3_600_000;

@@ -10,6 +10,7 @@ use std::time::Instant;
 
 use anyhow::Result;
 use nix::unistd::User;
+use sfha_core::config::volume::FOLDER_UNIT;
 
 use super::reserve::{self, Space};
 use super::store::{Store, Writer};
@@ -182,6 +183,8 @@ impl Writer<'_> {
             Some((User::from_uid(id.into()).ok()??.name, id))
         };
         let settings = self.settings();
-        settings.volume.folders.iter().filter(|_| !settings.is_project).filter_map(owner).collect()
+        // Containers know their users by number.
+        let is_of_containers = settings.is_project || settings.unit.starts_with(FOLDER_UNIT);
+        settings.volume.folders.iter().filter(|_| !is_of_containers).filter_map(owner).collect()
     }
 }

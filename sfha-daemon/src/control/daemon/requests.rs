@@ -17,7 +17,7 @@ use super::{Daemon, Mode};
 use crate::background::members;
 use crate::control::{
     carrier_requests as carrier, cluster_requests as cluster, device_requests as device,
-    fencing_requests as fencing, inspect_requests as inspect, new_service, operations,
+    fencing_requests as fencing, inspect_requests as inspect, new_service, operations, protect,
     settings_requests as settings, volume_requests as volume,
 };
 use crate::engine::history;
@@ -117,6 +117,7 @@ impl Daemon {
             Request::ServiceInspect(params) => self.on_cluster(params, inspect::service).await,
             Request::CheckTest(params) => self.on_cluster(params, inspect::test_check).await,
             Request::OperationAdd(params) => self.on_cluster(params, operations::add).await,
+            Request::OperationProtect(params) => self.on_cluster(params, protect::run).await,
             Request::OperationRemove(params) => self.on_cluster(params, operations::remove).await,
             Request::OperationRestore(params) => self.on_cluster(params, operations::restore).await,
             Request::OperationRestartCopies(params) => {
