@@ -1187,6 +1187,7 @@ cmd-node-remove = Permanently remove a node from the cluster
 cmd-leave = Permanently leave the cluster
 cmd-secret = Secrets for sfha bootstrap
 cmd-secret-new = Print a new secret
+cmd-protect = Make the Compose projects of this server highly available
 cmd-bootstrap = Form or join a cluster, with the same command on every host
 cmd-apply = Make the cluster's configuration that of a file
 cmd-rotate-secrets = Renew the cluster's secret and Corosync's key
@@ -1325,6 +1326,9 @@ arg-service-start-timeout = Start timeout [if new: 30s]
 arg-service-stop-timeout = Stop timeout, before SIGKILL [if new: 20s]
 arg-service-parameter = Parameter of the agent or driver, not secret
 arg-service-cut-off-timeout = Time before SIGKILL on a node cut off [if new: 1500ms]
+arg-protect-folders = Folders of the projects [default: all projects that run here]
+arg-protect-with = VIP that the projects go with [default: proposed in the plan]
+arg-protect-size = Fixed size of each volume [default: it grows with its data]
 arg-exclude = Folders that stay on each node, and are not replicated
 arg-service-local-data = Compose: each node is meant to have its own data
 arg-service-replicate = Replicate these folders; Compose: also all of the project's
@@ -2755,6 +2759,42 @@ protect-no-address = none
 protect-replicated = replicated to the other nodes
 protect-no-data = none, or on shared storage
 protect-local = each node has its own
+protect-looking = Reading the projects and measuring their folders…
+protect-nothing = { $node } runs no project that sfha could add.
+protect-plan = These services of { $node } will move together with the { $kind ->
+        [new] new VIP
+       *[old] VIP
+    } { $vip } ({ $address }):
+protect-plan-project = { $name }: { $folders } ({ $size }){ $names ->
+        [no-value] {""}
+       *[other] ; needs { $names }
+    }
+protect-plan-carried = { $name }: all its files are in { $names }
+protect-plan-shared = { $name }: { $folders } ({ $size }), shared by { $names }
+protect-plan-volumes = Their volumes take { $size } on each of { $nodes }. The projects run during the copy, and then restart one at a time. A failure can lose the last seconds of writes.
+protect-plan-critical = If { $names } keeps failing, all projects move. Any other project that fails stays where it is.
+protect-plan-slow = The pause of { $names } lasts as long as a whole copy, because the file system does not show each change.
+protect-skipped = { $path } is not protected. { $why }
+protect-left = { $kind ->
+        [data] sfha cannot replicate a whole disk or a folder of the system: { $names }. If the project may run without these files on another node, use --exclude.
+        [excluded] Each node keeps its own files in: { $names }.
+        [read-only] These paths are only read, and are not replicated. Copy them to the other servers: { $names }.
+        [device] The other servers need these devices, too: { $names }.
+        [docker-socket] What a container creates through Docker's socket stays behind: { $names }.
+        [project] These projects stay behind: { $names }.
+        [container] These containers are in no project, and stay behind: { $names }.
+        [cron-job] These cron jobs stay behind: { $names }.
+        [timer] These timers stay behind, unless you add them as services: { $names }.
+       *[unit] These programs stay behind, unless you add them as services: { $names }.
+    }
+ask-protect = Protect these projects?
+protect-progress = { $count }/{ $all } ready.
+protect-incomplete = sfha does not run these services: { $names }.
+protect-incomplete-next = The status gives the reasons. Then run sfha protect again to add what is missing.
+done-protect = { $count ->
+        [one] The cluster now runs the project.
+       *[other] The cluster now runs the { $count } projects.
+    }
 protect-clients = Point your clients or your DNS at { $address }.
 protect-undone = Nothing was added. Press Enter to change your answers.
 

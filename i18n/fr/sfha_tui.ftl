@@ -1203,6 +1203,7 @@ cmd-node-remove = Retirer définitivement un nœud du cluster
 cmd-leave = Quitter définitivement le cluster
 cmd-secret = Secrets pour sfha bootstrap
 cmd-secret-new = Afficher un nouveau secret
+cmd-protect = Rendre hautement disponibles les projets Compose de ce serveur
 cmd-bootstrap = Former ou rejoindre un cluster, même commande sur chaque hôte
 cmd-apply = Aligner la configuration du cluster sur un fichier
 cmd-rotate-secrets = Renouveler le secret du cluster et la clé de Corosync
@@ -1341,6 +1342,9 @@ arg-service-start-timeout = Délai maximal de démarrage [à l’ajout : 30s]
 arg-service-stop-timeout = Délai maximal d’arrêt, avant SIGKILL [à l’ajout : 20s]
 arg-service-parameter = Paramètre de l’agent ou du pilote, non secret
 arg-service-cut-off-timeout = Délai avant SIGKILL sur un nœud isolé [à l’ajout : 1500ms]
+arg-protect-folders = Dossiers des projets [par défaut : tous ceux qui tournent ici]
+arg-protect-with = VIP à laquelle les associer [par défaut : proposée dans le plan]
+arg-protect-size = Taille fixe de chaque volume [par défaut : il suit ses données]
 arg-exclude = Dossiers qui restent propres à chaque nœud, sans réplication
 arg-service-local-data = Compose : accepter des données propres à chaque nœud
 arg-service-replicate = Répliquer ces dossiers ; Compose : aussi tous ceux du projet
@@ -2769,6 +2773,42 @@ protect-no-address = aucune
 protect-replicated = répliquées sur les autres nœuds
 protect-no-data = aucune, ou sur un stockage partagé
 protect-local = propres à chaque nœud
+protect-looking = Lecture des projets et mesure de leurs dossiers…
+protect-nothing = { $node } n’exécute aucun projet que sfha puisse ajouter.
+protect-plan = Ces services de { $node } basculeront ensemble avec la { $kind ->
+        [new] nouvelle VIP
+       *[old] VIP
+    } { $vip } ({ $address }) :
+protect-plan-project = { $name } : { $folders } ({ $size }){ $names ->
+        [no-value] {""}
+       *[other] , dépend de { $names }
+    }
+protect-plan-carried = { $name } : tous ses fichiers sont dans { $names }
+protect-plan-shared = { $name } : { $folders } ({ $size }), partagé par { $names }
+protect-plan-volumes = Leurs volumes occupent { $size } sur chacun de ces nœuds : { $nodes }. Les projets tournent pendant la copie, puis redémarrent un par un. Une panne peut faire perdre les dernières secondes d’écriture.
+protect-plan-critical = Si { $names } échoue à répétition, tous les projets basculent. Tout autre projet en échec reste sur place.
+protect-plan-slow = La pause de { $names } dure autant qu’une copie complète, car le système de fichiers ne signale pas chaque modification.
+protect-skipped = { $path } n’est pas protégé. { $why }
+protect-left = { $kind ->
+        [data] sfha ne réplique ni un disque entier ni un dossier système : { $names }. Si le projet peut tourner sans ces fichiers sur un autre nœud, utilisez --exclude.
+        [excluded] Chaque nœud garde ses propres fichiers dans : { $names }.
+        [read-only] Ces chemins, seulement lus, ne sont pas répliqués. Copiez-les sur les autres serveurs : { $names }.
+        [device] Les autres serveurs doivent aussi avoir ces périphériques : { $names }.
+        [docker-socket] Ce qu’un conteneur crée par le socket de Docker ne bascule pas : { $names }.
+        [project] Ces projets ne basculent pas : { $names }.
+        [container] Ces conteneurs, hors de tout projet, ne basculent pas : { $names }.
+        [cron-job] Ces tâches cron ne basculent pas : { $names }.
+        [timer] Ces timers ne basculent que si vous en faites des services : { $names }.
+       *[unit] Ces programmes ne basculent que si vous en faites des services : { $names }.
+    }
+ask-protect = Protéger ces projets ?
+protect-progress = Prêts : { $count }/{ $all }.
+protect-incomplete = sfha n’exécute pas ces services : { $names }.
+protect-incomplete-next = L’état du cluster en donne les raisons. Relancez ensuite sfha protect pour ajouter ce qui manque.
+done-protect = { $count ->
+        [one] Le cluster exécute désormais le projet.
+       *[other] Le cluster exécute désormais les { $count } projets.
+    }
 protect-clients = Faites pointer vos clients ou votre DNS vers { $address }.
 protect-undone = Rien n’a été ajouté. Appuyez sur Entrée pour modifier vos réponses.
 

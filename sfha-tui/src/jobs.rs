@@ -18,6 +18,7 @@ pub mod protect;
 pub mod qdevice;
 pub mod removal;
 pub mod secrets;
+pub mod server;
 mod session;
 pub mod start;
 pub mod volumes;

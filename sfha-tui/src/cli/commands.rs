@@ -45,6 +45,7 @@ mod members;
 mod mesh;
 mod moves;
 mod peer;
+mod protect;
 mod qdevice;
 mod rotate;
 mod service_logs;
@@ -182,6 +183,7 @@ async fn run_task(global: &Global, task: Option<Task>) -> Result<(), Problem> {
             members::set_node(global, node, (no_site || site.is_some()).then_some(site), witness).await
         }
         Task::Node(NodeTask::Remove { node }) => members::remove_node(global, node).await,
+        Task::Protect(args) => Box::pin(protect::run(global, args)).await,
         Task::Mesh(task) => mesh::run(global, task).await,
         Task::Vip(task) => vips::run(global, task).await,
         Task::Volume(task) => Box::pin(volumes::run(global, task)).await,

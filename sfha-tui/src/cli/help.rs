@@ -13,7 +13,7 @@ fn groups() -> [(String, &'static str); 8] {
     [
         (t!("heading-watch"), "dashboard status nodes resources health history events"),
         (t!("heading-form"), "init join bootstrap secret firewall node mesh leave"),
-        (t!("heading-protect"), "service vip volume"),
+        (t!("heading-protect"), "protect service vip volume"),
         (t!("heading-operate"), "failover standby unstandby maintenance rotate-secrets backup restore"),
         (t!("heading-prepare"), "stonith qdevice profile simulate"),
         (t!("heading-configure"), "config-export config-check apply reload config-example import"),

@@ -66,6 +66,7 @@ pub enum Task {
     Node(NodeTask),
     #[command(subcommand)]
     Mesh(MeshTask),
+    Protect(ProtectArgs),
     #[command(subcommand)]
     Vip(VipTask),
     #[command(subcommand)]
@@ -230,6 +231,20 @@ pub struct InitArgs {
     pub open_firewall: bool,
     #[arg(long, help = t!("arg-force"))]
     pub force: bool,
+}
+
+#[derive(Args)]
+pub struct ProtectArgs {
+    #[arg(value_name = t!("value-folders"), num_args = 0.., help = t!("arg-protect-folders"))]
+    pub folders: Vec<PathBuf>,
+    #[arg(long, value_name = "VIP", help = t!("arg-protect-with"))]
+    pub with: Option<String>,
+    #[arg(long, value_name = t!("value-size"), value_parser = values::size, help = t!("arg-protect-size"))]
+    pub size: Option<u64>,
+    #[arg(long, value_name = t!("value-folders"), value_delimiter = ',', help = t!("arg-exclude"))]
+    pub exclude: Vec<PathBuf>,
+    #[arg(long, help = t!("arg-reload-dry-run"))]
+    pub dry_run: bool,
 }
 
 #[derive(Args)]

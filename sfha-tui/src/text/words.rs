@@ -25,6 +25,7 @@ pub mod project;
 pub mod readiness;
 pub mod remains;
 pub mod safety;
+pub mod server;
 pub mod start;
 pub mod urgency;
 pub mod waiting;

@@ -1,0 +1,51 @@
+//! `sfha protect`
+
+use std::path::PathBuf;
+
+use sfha_proto::documents::versioned;
+use sfha_proto::protect::ProtectParams;
+
+use super::{ask, note, session, show};
+use crate::cli::Global;
+use crate::cli::tasks::ProtectArgs;
+use crate::jobs::server;
+use crate::text::problem::Problem;
+use crate::text::t;
+use crate::text::words::{self, Tone};
+
+pub async fn run(global: &Global, args: ProtectArgs) -> Result<(), Problem> {
+    let (session, asks) = (&session(global), ask::asks(global));
+    let mut params = ProtectParams {
+        folders: absolute(args.folders),
+        with: args.with,
+        address: None,
+        size_bytes: args.size,
+        exclude: absolute(args.exclude),
+        dry_run: args.dry_run || asks,
+    };
+    session.progress(Tone::Dim, t!("protect-looking"));
+    let mut plan = server::request(session, &params).await?;
+    let lines = words::server::plan(&plan);
+    if args.dry_run || plan.services.is_empty() {
+        plan.dry_run = args.dry_run;
+        return show(global, &versioned(plan), |_, paint| paint.lines(&lines));
+    }
+    // Scripts get the warnings, too, on the error output.
+    lines.into_iter().filter(|(tone, _)| !global.json || *tone >= Tone::Warn).for_each(note);
+    if asks {
+        ask::confirm(global, &t!("ask-protect"))?;
+        // The answer is about these projects and this address.
+        params.folders = plan.services.iter().filter_map(|it| it.project.clone()).collect();
+        params.address = plan.vip.clone().filter(|it| it.new).map(|it| it.address);
+        let begun = server::request(session, &ProtectParams { dry_run: false, ..params }).await?;
+        (plan.dry_run, plan.operation, plan.services) = (false, begun.operation, begun.services);
+    }
+    let lines = server::follow(session, &plan).await?;
+    show(global, &versioned(plan), |_, paint| paint.lines(&lines))
+}
+
+/// Links stay, because Compose knows a project by the path from which it was started.
+fn absolute(paths: Vec<PathBuf>) -> Vec<String> {
+    let whole = |path: PathBuf| PathBuf::from_iter(std::path::absolute(&path).unwrap_or(path).components());
+    paths.into_iter().map(|it| whole(it).display().to_string()).collect()
+}

@@ -1,0 +1,135 @@
+//! Protects the projects of this server together, and follows them until another node could take them over.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use sfha_proto::compat::Feature;
+use sfha_proto::message::method;
+use sfha_proto::operation::{OperationStatus, OperationStep};
+use sfha_proto::protect::{ProtectParams, ProtectPlan};
+use sfha_proto::readiness::Obstacle;
+use sfha_proto::replication::CopyState;
+use sfha_proto::status::{ClusterStatus, Phase, ServiceState, ServiceStatus};
+use tokio::time::{Instant, sleep};
+
+use super::copies::STATUS_DELAY;
+use super::{SURVEY_TIMEOUT, Session};
+use crate::text::problem::Problem;
+use crate::text::t;
+use crate::text::words::{self, Sentence, Tone};
+
+/// The wait ends when no operation, start or copy has been under way for this long. The cluster keeps trying.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(45);
+
+/// Returns the plan. Unless it is a dry run, the cluster has begun to carry it out.
+pub async fn request(session: &Session, params: &ProtectParams) -> Result<ProtectPlan, Problem> {
+    session.check_version("protect", Feature::SharedFolders).await?;
+    session.call(method::OPERATION_PROTECT, params, SURVEY_TIMEOUT).await
+}
+
+/// Fails if a service of the plan is not added, or does not run.
+pub async fn follow(session: &Session, plan: &ProtectPlan) -> Result<Vec<Sentence>, Problem> {
+    if plan.operation.is_none() {
+        return Ok(Vec::new());
+    }
+    session.progress(Tone::Dim, t!("operation-goes-on"));
+    let (mut watch, mut shown, mut hopeful) =
+        (Watch { plan, failures: BTreeMap::new() }, String::new(), Instant::now());
+    loop {
+        sleep(STATUS_DELAY).await;
+        let is_late = hopeful.elapsed() > IDLE_TIMEOUT;
+        let status = match session.status().await {
+            Ok(status) if status.phase == Phase::Operational || is_late => status,
+            Err(problem) if is_late => return Err(problem),
+            _ => continue,
+        };
+        watch.note_failures(&status);
+        let ready = watch.services(&status).filter(|it| is_settled(it)).count();
+        if is_late || ready + watch.failures.len() >= plan.services.len() {
+            return watch.outcome(&status);
+        }
+        if watch.operations(&status).next().is_some() || watch.services(&status).any(is_busy) {
+            hopeful = Instant::now();
+        }
+        let step = watch
+            .operations(&status)
+            .find(|it| it.step != OperationStep::Queued)
+            .map(words::operations::progress);
+        let count = t!("protect-progress", count = ready, all = plan.services.len());
+        let line = Vec::from_iter([count].into_iter().chain(step)).join(" ");
+        if !shown.starts_with(&line) {
+            session.progress(Tone::Plain, line.clone());
+            shown = line;
+        }
+    }
+}
+
+/// It runs, and only an operator can provide what other nodes still lack.
+fn is_settled(service: &ServiceStatus) -> bool {
+    let stays = |it: &Obstacle| it.is_expected() || matches!(it, Obstacle::LocalData | Obstacle::NoPath);
+    service.state == ServiceState::Active && service.not_ready.iter().all(|it| stays(&it.reason))
+}
+
+fn is_busy(service: &ServiceStatus) -> bool {
+    service.state == ServiceState::Starting
+        || service.retrying
+        || service.copies.iter().any(|it| it.state == CopyState::Rebuilding)
+}
+
+struct Watch<'a> {
+    plan: &'a ProtectPlan,
+    /// By service. The status forgets a failed addition while others may go on for hours.
+    failures: BTreeMap<String, String>,
+}
+
+impl Watch<'_> {
+    fn has(&self, name: &str) -> bool {
+        self.plan.services.iter().any(|it| it.name == name)
+    }
+
+    fn services<'s>(&self, status: &'s ClusterStatus) -> impl Iterator<Item = &'s ServiceStatus> {
+        status.services.iter().filter(|it| self.has(&it.name))
+    }
+
+    /// An import that waits for an operator has no progress.
+    fn operations<'s>(&self, status: &'s ClusterStatus) -> impl Iterator<Item = &'s OperationStatus> {
+        status
+            .operations
+            .iter()
+            .filter(|it| self.has(&it.name) && !it.has_ended() && (it.id.is_some() || it.percent.is_some()))
+    }
+
+    fn note_failures(&mut self, status: &ClusterStatus) {
+        for operation in &status.operations {
+            let failure = words::operations::failure(operation).filter(|_| self.has(&operation.name));
+            self.failures.extend(failure.map(|text| (operation.name.clone(), text)));
+        }
+    }
+
+    fn outcome(&self, status: &ClusterStatus) -> Result<Vec<Sentence>, Problem> {
+        let runs =
+            |name: &str| self.services(status).any(|it| it.name == name && it.state == ServiceState::Active);
+        let missing =
+            Vec::from_iter(self.plan.services.iter().map(|it| it.name.as_str()).filter(|it| !runs(it)));
+        if !missing.is_empty() {
+            let next = Vec::from_iter(self.failures.values().cloned().chain([t!("protect-incomplete-next")]));
+            return Err(Problem::local(
+                "not-started",
+                1,
+                t!("protect-incomplete", names = missing.join(", ")),
+                Some(next.join("\n  ")),
+            ));
+        }
+        let count = self.plan.services.iter().filter(|it| it.project.is_some()).count();
+        let mut lines = vec![(Tone::Plain, t!("done-protect", count = count))];
+        lines.extend(
+            words::readiness::hindered(status.readiness().filter(|it| self.has(it.name)))
+                .iter()
+                .map(|it| it.advice()),
+        );
+        let address = self.plan.vip.iter().filter_map(|it| it.address.split('/').next());
+        lines.extend(address.map(|address| (Tone::Plain, t!("protect-clients", address = address))));
+        lines.push((Tone::Plain, t!("volume-cd")));
+        Ok(lines)
+    }
+}

@@ -1,0 +1,103 @@
+//! The plan of `sfha protect`.
+
+use sfha_proto::protect::{LeftKind, PlannedService, ProtectPlan};
+
+use super::{Sentence, Tone, copies};
+use crate::text::escape::visible;
+use crate::text::problem::Problem;
+use crate::text::{format, t};
+
+pub fn plan(plan: &ProtectPlan) -> Vec<Sentence> {
+    let mut lines = Vec::from_iter(summary(plan).into_iter().map(|text| (Tone::Plain, text)));
+    for skipped in &plan.skipped {
+        let Problem { message, next, .. } = skipped.error.clone().into();
+        let why = Vec::from_iter([message].into_iter().chain(next)).join(" ");
+        lines.push((Tone::Warn, t!("protect-skipped", path = visible(&skipped.project), why = why)));
+    }
+    lines.extend(left_behind(plan));
+    lines.extend(warnings(&plan.services).map(|text| (Tone::Warn, text)));
+    lines.extend(copies::folder_users(&plan.folder_users));
+    lines
+}
+
+fn summary(plan: &ProtectPlan) -> Vec<String> {
+    let node = plan.node.as_str();
+    let Some(vip) = &plan.vip else { return vec![t!("protect-nothing", node = node)] };
+    let (name, address) = (vip.name.as_str(), vip.address.as_str());
+    let first = t!(
+        "protect-plan",
+        node = node,
+        vip = name,
+        address = address,
+        kind = if vip.new { "new" } else { "old" }
+    );
+    let size = format::size(plan.services.iter().map(|it| it.size_bytes).sum());
+    let mut lines = vec![
+        first + &String::from_iter(plan.services.iter().map(|it| format!("\n  {}", service(it, plan)))),
+        t!("protect-plan-volumes", size = size, nodes = plan.nodes.join(", ")),
+    ];
+    let critical = joined(&plan.services, |it| it.critical.then_some(&it.name));
+    lines.extend(critical.map(|names| t!("protect-plan-critical", names = names)));
+    lines
+}
+
+fn service(service: &PlannedService, plan: &ProtectPlan) -> String {
+    let (name, size) = (service.name.as_str(), format::size(service.data_bytes));
+    let folders = visible(&service.folders.join(", "));
+    match joined(&plan.services, |it| it.needs.contains(&service.name).then_some(&it.name)) {
+        Some(names) => t!("protect-plan-shared", name = name, folders = folders, size = size, names = names),
+        None => {
+            let names = Some(service.needs.join(", "))
+                .filter(|it| !it.is_empty())
+                .unwrap_or_else(|| "no-value".into());
+            match service.folders.is_empty() {
+                true => t!("protect-plan-carried", name = name, names = names),
+                false => {
+                    t!("protect-plan-project", name = name, folders = folders, size = size, names = names)
+                }
+            }
+        }
+    }
+}
+
+/// One sentence for each kind.
+fn left_behind(plan: &ProtectPlan) -> Vec<Sentence> {
+    let mut all = Vec::from_iter(&plan.left_behind);
+    all.sort_by_key(|it| (it.kind != LeftKind::Data, it.kind.as_str(), &it.name, &it.service));
+    all.dedup();
+    let kinds = all.chunk_by(|one, other| one.kind == other.kind).map(|things| {
+        let names = things
+            .iter()
+            .map(|it| it.service.as_ref().map_or(it.name.clone(), |by| format!("{} ({by})", it.name)));
+        let (kind, names) = (&things[0].kind, visible(&Vec::from_iter(names).join(", ")));
+        let tone = if *kind == LeftKind::Excluded { Tone::Plain } else { Tone::Warn };
+        (tone, t!("protect-left", kind = kind.as_str(), names = names))
+    });
+    kinds.collect()
+}
+
+fn warnings(services: &[PlannedService]) -> impl Iterator<Item = String> {
+    let older = services.iter().filter_map(|it| {
+        let node = it.last_holder.as_deref()?;
+        Some(t!("plan-last-holder", name = it.name.as_str(), node = node))
+    });
+    older
+        .chain(
+            joined(services, |it| it.compares.then_some(&it.name))
+                .map(|names| t!("protect-plan-slow", names = names)),
+        )
+        .chain(
+            joined(services, |it| it.writable_by_containers.as_ref())
+                .map(|path| t!("plan-exposed", path = path)),
+        )
+        .chain(
+            joined(services, |it| it.writable_by_others.as_ref())
+                .map(|path| t!("plan-writable", path = path)),
+        )
+}
+
+fn joined(services: &[PlannedService], text: impl Fn(&PlannedService) -> Option<&String>) -> Option<String> {
+    let mut all = Vec::from_iter(services.iter().filter_map(text).map(String::as_str));
+    all.dedup();
+    (!all.is_empty()).then(|| visible(&all.join(", ")))
+}
