@@ -3,20 +3,23 @@
 use std::path::PathBuf;
 use std::process::Stdio;
 
+use sfha_proto::protect::ProtectParams;
 use sfha_proto::volume::SnapshotParams;
 
 use super::edit::{self, Edit};
 use super::protect::Protection;
-use super::{Session, archives, copies, doctor, firewall, leave, qdevice, removal, secrets, volumes};
+use super::{Session, archives, copies, doctor, firewall, leave, qdevice, removal, secrets, server, volumes};
 use crate::demo;
 use crate::text::problem::Problem;
 use crate::text::t;
-use crate::text::words::{Sentence, Tone};
+use crate::text::words::{self, Sentence, Tone};
 
 #[derive(Debug, Clone, PartialEq)]
 pub enum Job {
     PlanProtection(Box<Protection>),
     Protect(Box<Protection>),
+    /// A dry run gives its plan.
+    ProtectServer(ProtectParams),
     PlanEdit(Box<Edit>),
     Reload,
     /// Of this service.
@@ -42,6 +45,7 @@ impl Job {
         matches!(
             self,
             Self::PlanProtection(_)
+                | Self::ProtectServer(ProtectParams { dry_run: true, .. })
                 | Self::PlanEdit(_)
                 | Self::PlanRestore(_)
                 | Self::Doctor
@@ -54,6 +58,10 @@ impl Job {
         match self {
             Self::PlanProtection(protection) => protection.plan(session).await,
             Self::Protect(protection) => protection.carry_out(session).await,
+            Self::ProtectServer(params) => match server::request(session, &params).await? {
+                plan if plan.operation.is_none() => Ok(words::server::plan(&plan)),
+                plan => server::follow(session, &plan).await,
+            },
             Self::PlanEdit(edit) => edit.plan(session).await,
             Self::Reload => edit::reload(session).await,
             Self::RestartCopies(name) => copies::restart_all(session, &name).await,

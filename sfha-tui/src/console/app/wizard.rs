@@ -222,7 +222,7 @@ pub struct Wizards {
     /// Pending requests, by tag.
     requests: BTreeMap<u64, Purpose>,
     last_tag: u64,
-    loaded: Loaded,
+    pub loaded: Loaded,
     /// The operation that reverses the last one, with its answers.
     undo: Option<(Kind, Vec<Field>)>,
 }

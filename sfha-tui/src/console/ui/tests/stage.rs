@@ -134,7 +134,7 @@ impl Stage {
     }
 
     /// Runs a job to its end, in simulated time.
-    fn run(&mut self, tag: u64, job: Job) {
+    pub fn run(&mut self, tag: u64, job: Job) {
         let (caller, mut calls) = tokio::sync::mpsc::channel(1);
         let (session, is_read_only) = (Session::new(Daemon::Demo(Caller(caller)), drop), job.is_read_only());
         let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();

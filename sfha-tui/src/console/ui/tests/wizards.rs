@@ -42,6 +42,19 @@ fn edited(change: impl FnOnce(&mut ClusterStatus)) -> Stage {
     Stage::of(&status, look())
 }
 
+/// Runs the job that the wizard "Protect" proposes for two projects. The demo cannot make its plan.
+fn with_two_projects() -> Stage {
+    let mut stage = demo("p");
+    stage.app.demo = false;
+    let wizards = &mut stage.app.wizards;
+    wizards.loaded.found.candidates[1].unit = "compose:/srv/shop".into();
+    let mut wizard = wizards.open.take().unwrap();
+    wizard.fields = (Kind::Protect.operation().fields)(&stage.app, None);
+    let job = Kind::Protect.operation().job.unwrap()(&stage.app, &wizard);
+    stage.run(0, job);
+    stage
+}
+
 /// What the confirmation would do.
 fn confirmed(stage: &mut Stage) -> Vec<Effect> {
     stage.wait(1);
@@ -78,6 +91,7 @@ fn every_method_that_changes_something_has_a_wizard_or_a_reason() {
     ] {
         sent.extend(demo(&format!("{keys}<yes>")).requested);
     }
+    sent.extend(with_two_projects().requested);
     for method in method::ALL.iter().filter(|method| !READ_ONLY_METHODS.contains(method)) {
         let has_reason = WITHOUT_WIZARD.iter().any(|(listed, _)| listed == method);
         assert_ne!(

@@ -1,5 +1,7 @@
 //! Makes something that runs on this node highly available, with an address, a health check and its data.
 
+mod server;
+
 use sfha_core::config::compose;
 use sfha_core::config::replicas::{Driver, MIN_NODES};
 use sfha_proto::inspect::Candidate;
@@ -28,9 +30,13 @@ pub static OPERATION: Operation = Operation {
     loads: Some(Load::Found),
     fields,
     edited: App::ask_again,
-    plan,
-    preview: Some(|app, wizard| Job::PlanProtection(protection(app, wizard))),
-    job: Some(|app, wizard| Job::Protect(protection(app, wizard))),
+    plan: |app, wizard| if server::is_chosen(wizard) { Vec::new() } else { plan(app, wizard) },
+    preview: Some(|app, wizard| {
+        server::job(wizard, true).unwrap_or_else(|| Job::PlanProtection(protection(app, wizard)))
+    }),
+    job: Some(|app, wizard| {
+        server::job(wizard, false).unwrap_or_else(|| Job::Protect(protection(app, wizard)))
+    }),
     need: |wizard| match wizard.value(Name::Unit).filter(|unit| !unit.contains([':', '/'])) {
         Some(unit) => sfha_core::unit::whole_name(&unit).map(Need::Unit),
         None => (vip_add::OPERATION.need)(wizard),
@@ -38,7 +44,9 @@ pub static OPERATION: Operation = Operation {
     follow_up: Some(|app, wizard| {
         let mut lines = watch::resource(app, wizard, &wizard.text(Name::New));
         lines.extend(
-            address(app, wizard).map(|address| (Tone::Plain, t!("protect-clients", address = address))),
+            address(app, wizard)
+                .filter(|_| !server::is_chosen(wizard))
+                .map(|address| (Tone::Plain, t!("protect-clients", address = address))),
         );
         lines
     }),
@@ -76,10 +84,17 @@ fn candidate(app: &App, wizard: Option<&Wizard>) -> Candidate {
 fn fields(app: &App, target: Option<&str>) -> Vec<Field> {
     let (all, found) = (&app.wizards.loaded.found.candidates, candidate(app, app.wizards.open.as_ref()));
     let other = Choice { value: None, label: t!("protect-other") };
-    let choices = all.iter().map(choice).chain([other]).collect();
-    let first =
-        Field::choice(Name::Target, t!("field-service"), t!("hint-protect"), choices, Some(&found.unit));
-    let mut fields = vec![first.listed()];
+    let together = server::choice(app);
+    let is_together = together.is_some() && app.wizards.open.as_ref().is_none_or(server::is_chosen);
+    let choices = together.into_iter().chain(all.iter().map(choice)).chain([other]).collect();
+    let proposed = if is_together { server::ALL } else { &found.unit };
+    let mut fields = vec![
+        Field::choice(Name::Target, t!("field-service"), t!("hint-protect"), choices, Some(proposed))
+            .listed(),
+    ];
+    if is_together {
+        return [fields, server::fields(app)].concat();
+    }
     if all.is_empty() || app.wizards.open.is_some() && target.is_none() {
         fields.push(Field::text(Name::Unit, t!("field-unit"), t!("hint-unit")));
     }

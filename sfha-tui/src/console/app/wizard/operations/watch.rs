@@ -45,7 +45,9 @@ pub fn resource(app: &App, wizard: &Wizard, name: &str) -> Vec<Sentence> {
     }
     // At first, the status may still be the one from before the change.
     let is_current = app.now.duration_since(wizard.ended_at).unsigned_abs() >= STATUS_DELAY;
-    let verdict = match lines.iter().map(|(tone, _)| *tone).max().filter(|_| is_current) {
+    // A whole server has no name, and only the concerns of the cluster count for it.
+    let tones = lines.iter().map(|(tone, _)| *tone).chain(name.is_empty().then_some(Tone::Good));
+    let verdict = match tones.max().filter(|_| is_current) {
         Some(Tone::Bad) => (Tone::Bad, t!("watch-act")),
         Some(Tone::Warn) | None => (Tone::Warn, t!("watch-waiting")),
         Some(_) => (Tone::Good, t!("watch-ok")),
