@@ -541,7 +541,7 @@ needs-yes = Confirmation required, but there is no terminal to ask on.
 needs-yes-next = To confirm: --yes
 ask-failover = Move these resources?
 ask-vip-remove = Remove VIP { $name } from all nodes? The address will stop responding.
-ask-service-remove = Remove service { $name } from the cluster? Its unit will be stopped.
+ask-service-remove = Remove service { $name } from the cluster? Its unit will be stopped. A replicated project then restarts without sfha.
 cancelled = Cancelled: nothing was changed.
 
 ## What is wrong
@@ -634,6 +634,8 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [volume-folder] it must be the absolute path of an existing folder of the application, not one of the system. In a Compose file, mount such a folder read-only.
         [exclude] name the absolute path of a folder that a Compose project mounts.
         [exclude-replicated] this folder is inside a replicated folder. To leave it out, move it elsewhere and mount it from there.
+        [project-resume] the service is removed, but Compose could not start the project.
+        [project-changed] the service is removed, but its Compose files may have changed since it started. Read them before you start the project.
         [protect-node] a witness or a node on standby runs no project. Put this node into service first.
         [protect-vip] this VIP is not active, or this node cannot serve it. The status gives the reason.
         [protect-address] sfha finds no free address on a private network that the servers share. Add a VIP with sfha vip add, and name it with --with.
@@ -2517,6 +2519,7 @@ plan-maintained-on = If its node fails, { $name } will not be taken over.
 plan-maintained-off = sfha will manage { $name } again.
 choice-maintained-on = { $name }: enable
 choice-maintained-off = { $name }: disable
+plan-project-remove = { $name } restarts on { $node } without sfha, and no longer fails over.
 plan-service-remove = { $name } is stopped and will not start on any node.
 plan-vip-remove = { $address } stops responding, on all nodes.
 need-unit = { $unit } is not installed on this node.
@@ -3723,6 +3726,7 @@ operation-step = { $step ->
         [import] the application is stopped while { $nodes } copies the rest and waits for open files
         [replicate] sending the data to the other nodes
         [hand-back] its data is not handed back yet on { $nodes }
+        [resume] { $nodes } starts the project without sfha, once it has the files back
         [grow] waiting for { $nodes }
         [stop] stopping the service on { $nodes }
         [restore] returning to the snapshot on { $nodes }
@@ -3742,6 +3746,7 @@ operation-failed = { $title } has failed. { $problem ->
         [refused] A step was refused.
         [cancelled] An operator's command has cancelled it.
         [no-dependency] A service that it needs does not run. The application goes on without sfha.
+        [not-resumed] The service is removed, but { $nodes } was lost before it had started the project. Start it there with Compose.
         [no-address] No node could serve the VIP.
         [not-stopped] The service has not stopped on { $nodes }. Its files are unchanged.
         [primary-lost] The copy on { $nodes } was lost or replaced first. The files are unchanged; choose a snapshot again.
@@ -3837,6 +3842,7 @@ ask-accept-loss = { $since ->
 done-released = The last primary runs as a plain server. The replicas are stopped and keep their data.
 concern-releasing = { $name } was removed, but its data is not handed back yet on { $nodes }.
 releasing-failed = On { $node }: { $problem }. The cluster keeps trying.
+done-resumed = The project now runs on { $node } without sfha, with its own restart policies.
 released-start = The application is stopped. To start it without sfha, type on { $node ->
         [no-value] its last primary
        *[other] { $node }

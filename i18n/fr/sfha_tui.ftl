@@ -557,7 +557,7 @@ needs-yes = Confirmation requise, mais aucun terminal où la demander.
 needs-yes-next = Pour confirmer : --yes
 ask-failover = Basculer ces ressources ?
 ask-vip-remove = Supprimer la VIP { $name } de tous les nœuds ? L’adresse cessera de répondre.
-ask-service-remove = Retirer le service { $name } du cluster ? Son unité sera arrêtée.
+ask-service-remove = Retirer le service { $name } du cluster ? Son unité sera arrêtée. Un projet répliqué redémarre ensuite sans sfha.
 cancelled = Annulé : rien n’a changé.
 
 ## Ce qui ne va pas
@@ -650,6 +650,8 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [volume-folder] il faut le chemin absolu d’un dossier existant de l’application, et non du système. Dans un fichier Compose, montez un tel dossier en lecture seule.
         [exclude] indiquez le chemin absolu d’un dossier monté par un projet Compose.
         [exclude-replicated] ce dossier se trouve dans un dossier répliqué. Pour l’exclure, déplacez-le et montez-le depuis son nouvel emplacement.
+        [project-resume] le service est retiré, mais Compose n’a pas pu démarrer le projet.
+        [project-changed] le service est retiré, mais ses fichiers Compose ont pu changer depuis son démarrage. Relisez-les avant de démarrer le projet.
         [protect-node] un témoin ou un nœud en veille n’exécute aucun projet. Remettez d’abord ce nœud en service.
         [protect-vip] cette VIP n’est pas active, ou ce nœud ne peut pas la porter. L’état du cluster en donne la raison.
         [protect-address] sfha ne trouve aucune adresse libre sur un réseau privé commun aux serveurs. Ajoutez une VIP avec sfha vip add, et désignez-la avec --with.
@@ -2531,6 +2533,7 @@ plan-maintained-on = Si son nœud tombe en panne, { $name } ne basculera pas.
 plan-maintained-off = sfha gérera de nouveau { $name }.
 choice-maintained-on = { $name } : activer
 choice-maintained-off = { $name } : désactiver
+plan-project-remove = { $name } redémarre sur { $node } sans sfha, et ne bascule plus.
 plan-service-remove = { $name } est arrêté et ne redémarre sur aucun nœud.
 plan-vip-remove = { $address } ne répond plus, sur aucun nœud.
 need-unit = { $unit } n’est pas installée sur ce nœud.
@@ -3738,6 +3741,7 @@ operation-step = { $step ->
         [import] application arrêtée, le temps que { $nodes } copie le reste et attende les fichiers ouverts
         [replicate] envoi des données aux autres nœuds
         [hand-back] ses données ne sont pas encore restituées sur { $nodes }
+        [resume] { $nodes } démarre le projet sans sfha, une fois ses fichiers restitués
         [grow] en attente de { $nodes }
         [stop] arrêt du service sur { $nodes }
         [restore] retour à l’instantané sur { $nodes }
@@ -3757,6 +3761,7 @@ operation-failed = { $title } : échec. { $problem ->
         [refused] Une étape a été refusée.
         [cancelled] Une commande d’un opérateur a annulé l’opération.
         [no-dependency] Un service dont il dépend ne tourne pas. L’application continue sans sfha.
+        [not-resumed] Le service est retiré, mais { $nodes } a été perdu avant d’avoir démarré le projet. Démarrez-le sur ce nœud avec Compose.
         [no-address] Aucun nœud n’a pu porter la VIP.
         [not-stopped] Le service ne s’est pas arrêté sur { $nodes }. Ses fichiers sont inchangés.
         [primary-lost] La copie de { $nodes } a été perdue ou remplacée entre-temps. Les fichiers sont inchangés ; choisissez de nouveau un instantané.
@@ -3852,6 +3857,7 @@ ask-accept-loss = { $since ->
 done-released = Le dernier primaire tourne en serveur autonome. Les réplicas sont arrêtés et conservent leurs données.
 concern-releasing = { $name } a été retiré, mais ses données ne sont pas encore restituées sur { $nodes }.
 releasing-failed = Sur { $node } : { $problem }. Le cluster continue d’essayer.
+done-resumed = Le projet tourne désormais sur { $node } sans sfha, avec ses propres règles de redémarrage.
 released-start = L’application est arrêtée. Pour la démarrer sans sfha, tapez sur { $node ->
         [no-value] son dernier primaire
        *[other] { $node }

@@ -92,6 +92,8 @@ codes! {
         Replicate = "replicate",
         /// The nodes turn their copies into plain folders or servers.
         HandBack = "hand-back",
+        /// The Compose project starts without sfha, once its files are handed back.
+        Resume = "resume",
         Grow = "grow",
         Stop = "stop",
         Restore = "restore",
@@ -119,6 +121,8 @@ codes! {
         NoAddress = "no-address",
         /// A resource that the new service goes with does not run.
         NoDependency = "no-dependency",
+        /// The service is removed, but its last holder was lost before it had started the project.
+        NotResumed = "not-resumed",
         NotStopped = "not-stopped",
         /// The primary was lost before its files were changed.
         PrimaryLost = "primary-lost",

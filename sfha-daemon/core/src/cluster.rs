@@ -584,6 +584,10 @@ impl Cluster {
         self.local.held.local_checks(grant_context!(self))
     }
 
+    pub(crate) fn has_daemon(&self, node: NodeId) -> bool {
+        self.membership.daemons().contains(&node)
+    }
+
     #[must_use]
     pub fn is_coordinator(&self) -> bool {
         self.membership.is_coordinator()

@@ -6,6 +6,7 @@
 mod addition;
 mod precopy;
 mod restore;
+mod resume;
 mod rolling;
 
 use std::collections::BTreeMap;
@@ -18,6 +19,7 @@ use sfha_proto::status::{ClusterStatus, Phase, ServiceStatus};
 use sfha_proto::{ErrorCode, Failure};
 
 pub use self::restore::begin as begin_restore;
+pub use self::resume::is_run_by;
 pub use self::rolling::begin as begin_rolling;
 use crate::agreement::replication::Question;
 use crate::cluster::Cluster;
@@ -53,6 +55,10 @@ pub enum Order {
     Precopy {
         command: Box<Command>,
         origins: BTreeMap<String, String>,
+    },
+    /// Start the Compose project of that unit on this node, as Compose alone would.
+    Resume {
+        unit: String,
     },
     MovePrimary,
     RestartPrimary,
@@ -167,6 +173,7 @@ impl Runner {
             _ if refusal.is_some() => Verdict::Fail(OperationProblem::Refused, Vec::new()),
             Task::Add(task) => self.add(&facts, task),
             Task::Remove(precopy) => self.remove(&facts, precopy),
+            Task::Resume { node, unit } => self.resume(&facts, *node, unit),
             Task::Restore(task) => self.restore(&facts, task),
             Task::RestartCopies(task) => self.restart_copies(&facts, task),
         };
@@ -211,7 +218,7 @@ fn undo(state: &ClusterState, name: &str, task: &Task) -> Option<Command> {
             .filter(|vip| !addition::is_awaited(state, vip, name))
             .map(|name| Command::RemoveVip { name }),
         Task::Restore(task) => task.must_start.then(|| restore::set_stopped(name, false)),
-        Task::Remove(_) | Task::RestartCopies(_) => None,
+        Task::Remove(_) | Task::Resume { .. } | Task::RestartCopies(_) => None,
     }
 }
 

@@ -225,6 +225,19 @@ impl Project {
         start_timeout
     }
 
+    /// Starts a project that is no service any more. Its containers get their own restart policies back.
+    ///
+    /// # Errors
+    /// `invalid-parameter`: Compose fails, or the files are not those that ran last. A container may have changed them.
+    pub async fn resume(&self) -> Result<(), Failure> {
+        let (model, last) = (Model::read(&self.folder).await, self.noted::<Version>(Note::LastVersion));
+        match model.ok().filter(|model| last.is_some_and(|it| it.has_files_of(model))) {
+            Some(model) if model.start_unconfined().await => Ok(()),
+            Some(_) => Err(invalid("folder", &self.folder, "project-resume")),
+            None => Err(invalid("folder", &self.folder, "project-changed")),
+        }
+    }
+
     /// Why its last run has failed. It is only returned once.
     #[must_use]
     pub fn take_failure(&self) -> Option<String> {

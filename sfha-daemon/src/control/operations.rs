@@ -79,7 +79,7 @@ pub(super) async fn remove(runtime: &Runtime, params: NameParams) -> Result<Begu
     // A removal ends any other operation.
     match status.operations.iter().find(|it| it.name == *name && it.id.is_some() && !it.has_ended()) {
         Some(running) if running.kind == OperationKind::Remove => return Ok(Begun { id: running.id }),
-        None if runs && state.volume_of(name).is_some() => {}
+        None if runs && state.files_of(name).volume.is_some() => {}
         _ => return remove_at_once(runtime, params).await.map(|()| Begun::default()),
     }
     let command = Command::RemoveService { name: name.clone() };

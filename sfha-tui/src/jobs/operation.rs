@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use serde::Serialize;
 use sfha_proto::compat::Feature;
 use sfha_proto::message::Begun;
-use sfha_proto::operation::{OperationProblem, OperationStatus};
+use sfha_proto::operation::{OperationProblem, OperationStatus, OperationStep};
 use sfha_proto::status::{ClusterStatus, Phase};
 use tokio::time::{Instant, sleep};
 
@@ -24,7 +24,7 @@ pub async fn are_known(session: &Session) -> bool {
     session.check_version("", Feature::Operations).await.is_ok()
 }
 
-/// Returns once the operation on that service is done. `watch` gets each status.
+/// Returns once the operation on that service is done, or has only the start of a removed project left. `watch` gets each status.
 pub async fn run(
     session: &Session,
     method: &'static str,
@@ -43,7 +43,7 @@ pub async fn run(
             && let Some(operation) = status.operations.iter().find(|it| it.id == id && it.name == name)
         {
             watch(&status);
-            if operation.has_ended() {
+            if operation.has_ended() || operation.step == OperationStep::Resume {
                 return problem(operation, &status).map_or(Ok(()), Err);
             }
             seen = Instant::now();

@@ -9,11 +9,12 @@ use serde_json::Value;
 use sfha_core::config::ServiceKind;
 use sfha_proto::config::{EntryKind, Reloaded};
 use sfha_proto::message::{NameParams, method};
+use sfha_proto::operation::{OperationStatus, OperationStep};
 use sfha_proto::status::{ClusterStatus, ServiceStatus};
 use sfha_proto::volume::Releases;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::copies::{self, STATUS_INTERVAL};
+use super::copies::STATUS_INTERVAL;
 use super::{CHANGE_TIMEOUT, MOVE_TIMEOUT, READ_TIMEOUT, SURVEY_TIMEOUT, Session, operation};
 use crate::text::escape::visible;
 use crate::text::problem::Problem;
@@ -27,13 +28,16 @@ const DATABASE_TIMEOUT: Duration = Duration::from_secs(90);
 const WATCH_INTERVAL: Duration = Duration::from_secs(3);
 
 pub async fn run(session: &Session, name: &str) -> Result<Vec<Sentence>, Problem> {
-    let (params, mut replicated) =
-        (NameParams { name: name.to_owned() }, copies::find(session, name).await.ok());
-    let has_volume = replicated.as_ref().is_some_and(|it| !it.folders.is_empty());
-    if has_volume && operation::are_known(session).await {
-        // The service may move during a long precopy.
+    let params = NameParams { name: name.to_owned() };
+    let find = |status: &ClusterStatus| status.services.iter().find(|it| it.name == name).cloned();
+    let (mut service, mut resumes) = (session.status().await.ok().and_then(|it| find(&it)), false);
+    let has_volume = service.as_ref().is_some_and(|it| !it.folders.is_empty());
+    let is_project = service.as_ref().is_some_and(|it| ServiceKind::of(&it.unit).project().is_some());
+    if (has_volume || is_project) && operation::are_known(session).await {
         let watch = |status: &ClusterStatus| {
-            replicated = status.services.iter().find(|it| it.name == name).cloned().or(replicated.take())
+            // The service may move during a long precopy.
+            service = find(status).or(service.take());
+            resumes = recorded(status, name).is_some_and(|it| it.step == OperationStep::Resume);
         };
         operation::run(session, method::OPERATION_REMOVE, name, &params, watch).await?;
     } else {
@@ -46,10 +50,46 @@ pub async fn run(session: &Session, name: &str) -> Result<Vec<Sentence>, Problem
             .await?;
     }
     let mut lines = vec![(Tone::Plain, t!("done-service-removed", name = name))];
-    if let Some(service) = replicated {
-        lines.extend(finish(session, &service).await?);
+    match service {
+        Some(service) if resumes => {
+            let (released, resumed) = tokio::try_join!(
+                wait_released(session, &params, has_volume),
+                wait_resumed(session, &service)
+            )?;
+            lines.extend(released.into_iter().chain(resumed));
+        }
+        Some(service) if service.in_sync.is_some() => lines.extend(finish(session, &service).await?),
+        _ => {}
     }
     Ok(lines)
+}
+
+fn recorded<'a>(status: &'a ClusterStatus, name: &str) -> Option<&'a OperationStatus> {
+    status.operations.iter().find(|it| it.name == name && it.id.is_some())
+}
+
+/// The service is removed even if its project does not start, so that is only a warning.
+async fn wait_resumed(session: &Session, service: &ServiceStatus) -> Result<Vec<Sentence>, Problem> {
+    loop {
+        let status = session.status().await?;
+        match recorded(&status, &service.name) {
+            Some(it) if it.step == OperationStep::Done => {
+                return Ok(vec![(
+                    Tone::Plain,
+                    t!("done-resumed", node = service.holder.as_deref().unwrap_or_default()),
+                )]);
+            }
+            Some(it) if !it.has_ended() && status.quorum.quorate => sleep(STATUS_INTERVAL).await,
+            ended => {
+                let why = ended.and_then(|it| it.error.clone()).map(|it| Problem::from(it).message);
+                return Ok(why
+                    .into_iter()
+                    .chain([how_to_start(service)])
+                    .map(|it| (Tone::Warn, it))
+                    .collect());
+            }
+        }
+    }
 }
 
 /// Sends a request that applies a file, and waits until the data of each service that it removes is handed back.

@@ -21,7 +21,12 @@ impl Runner {
         match facts.service() {
             None => Verdict::Finish(None),
             Some(service) if service.stopped => Verdict::Finish(Some(command)),
-            Some(_) => self.precopy(facts, recorded, (&command, &BTreeMap::new()), Task::Remove),
+            Some(_) => match self.precopy(facts, recorded, (&command, &BTreeMap::new()), Task::Remove) {
+                Verdict::Finish(command) if let Some(task) = super::resume::task(facts) => {
+                    Verdict::Advance(task, command)
+                }
+                verdict => verdict,
+            },
         }
     }
 

@@ -30,6 +30,11 @@ pub enum Task {
     Add(Addition),
     /// A service is removed once most of its files are out of its volume.
     Remove(Precopy),
+    /// The Compose project of a removed service starts without sfha, once its last holder has plain folders again.
+    Resume {
+        node: NodeId,
+        unit: String,
+    },
     Restore(Restore),
     RestartCopies(Rolling),
 }
@@ -163,7 +168,7 @@ impl Task {
         match self {
             Self::Add(task) => task.precopy.as_ref(),
             Self::Remove(precopy) => Some(precopy),
-            Self::Restore(_) | Self::RestartCopies(_) => None,
+            Self::Resume { .. } | Self::Restore(_) | Self::RestartCopies(_) => None,
         }
     }
 }
@@ -180,6 +185,7 @@ impl Operation {
                 (OperationKind::Add, (OperationStep::Queued, None), None)
             }
             Task::Add(_) => (OperationKind::Add, (OperationStep::Address, None), None),
+            Task::Resume { node, .. } => (OperationKind::Remove, (OperationStep::Resume, Some(*node)), None),
             Task::Restore(it) => (OperationKind::Restore, it.shown_step(), Some(it.snapshot.clone())),
             Task::RestartCopies(it) => (OperationKind::RestartCopies, it.shown_step(), None),
         };

@@ -8,6 +8,7 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, ensure};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
+use sfha_core::config::resources::MAX_SERVICE_TIMEOUT_MS;
 use sfha_proto::status::ProjectFailure;
 use sha2::{Digest as _, Sha256};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
@@ -221,6 +222,14 @@ impl Model {
             }
         }
         document
+    }
+
+    /// Starts the project from its files, as its owner would. Returns whether Compose has succeeded.
+    pub async fn start_unconfined(&self) -> bool {
+        let output =
+            command(&self.program, &self.folder).args(["up", "--detach"]).stdin(Stdio::null()).output();
+        let limit = Duration::from_millis(MAX_SERVICE_TIMEOUT_MS);
+        matches!(tokio::time::timeout(limit, output).await, Ok(Ok(it)) if it.status.success())
     }
 
     /// Runs a command of Compose on the confined project. Its messages go to the unit's journal, and the last error is returned.

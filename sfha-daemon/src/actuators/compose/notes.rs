@@ -22,6 +22,8 @@ pub enum Note {
     Settings,
     /// The version that runs.
     Version,
+    /// The version of the last run on this node.
+    LastVersion,
     /// The networks of the last run, on any node.
     Networks,
     /// [`Problems`].

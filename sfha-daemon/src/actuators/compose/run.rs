@@ -205,6 +205,7 @@ impl Run<'_> {
         let version = Version::of(written, self.watched.iter().map(|it| &it.container)).await;
         let version = version.context(ProjectFailure::NoDocker)?;
         self.project.note(Note::Networks, &version.networks);
+        self.project.note(Note::LastVersion, &version);
         self.project.note(Note::Version, &version);
         let mut is_ready = false;
         loop {

@@ -7,13 +7,14 @@ use std::time::Duration;
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use sfha_core::NodeId;
-use sfha_core::operation::{Order, Runner};
+use sfha_core::operation::{Order, Runner, is_run_by};
 use sfha_proto::message::{FailoverParams, NameParams};
 use sfha_proto::{ErrorCode, Failure};
 use tokio::time::sleep;
 use tracing::{info, warn};
 
 use super::book::Book;
+use crate::actuators::compose::Project;
 use crate::control::daemon::{Daemon, Mode};
 use crate::control::{cluster_requests, precopy, volume_requests};
 use crate::engine::author;
@@ -73,7 +74,7 @@ async fn run(runtime: &Runtime, book: Book, name: &str) -> Result<(), Failure> {
         let decide = move |core: &sfha_core::Cluster, now| {
             // The published state may be a turn behind the core's.
             let is_own = book == Book::Memory
-                || (core.is_coordinator() && core.state().operations.get(&service) == Some(&operation));
+                || (is_run_by(core, &operation) && core.state().operations.get(&service) == Some(&operation));
             if is_own {
                 (runner.next(core, &service, &operation, now), runner)
             } else {
@@ -124,6 +125,7 @@ async fn carry_out(
                 .await
                 .map(|it| runner.precopied(it))
         }
+        Order::Resume { unit } => Project::of(&unit).ok_or(ErrorCode::NotFound)?.resume().await,
         Order::MovePrimary => {
             let params = FailoverParams { names: [name.to_owned()].into(), ..FailoverParams::default() };
             cluster_requests::fail_over(runtime, params).await.map(drop)

@@ -118,6 +118,11 @@ impl Scene {
                 });
                 return Ok(());
             }
+            Order::Resume { .. } => {
+                assert!(self.lab.holders("db").is_empty() && self.lab.done.contains(&"2 Release db".into()));
+                self.lab.done.push("resume".into());
+                return Ok(());
+            }
             Order::MovePrimary => Event::Move { request, to: None, names: ["db".into()].into() },
             Order::RestartPrimary => Event::Restart { request, name: "db".into() },
             Order::Restore { node, .. } => {
@@ -165,7 +170,9 @@ impl Scene {
     }
 
     fn next_order(&mut self) -> Option<Order> {
-        let core = self.lab.nodes.values().next()?;
+        let operation = self.lab.nodes.values().next()?.state().operations.get("db")?;
+        let own = self.lab.nodes.values().find(|it| operation::is_run_by(it, operation));
+        let core = own.or(self.lab.nodes.values().next())?;
         self.runner.next(core, "db", core.state().operations.get("db")?, self.lab.clock(core.me()))
     }
 
@@ -456,5 +463,25 @@ fn a_queued_service_is_only_added_once_what_it_needs_runs() {
             scene.lab.finish(Slow::Start, Ok(()));
         }
         assert_eq!((scene.end(), scene.core().state().services.contains_key("db")), (problem, starts));
+    }
+}
+
+#[test]
+fn a_removed_project_only_resumes_on_its_last_holder_once_it_has_its_files_back() {
+    for (is_lost, problem) in [(false, None), (true, Some(NotResumed))] {
+        let project =
+            Service { unit: crate::config::compose::unit("/srv/a").unwrap(), ..application("/srv/a") };
+        let mut scene = Scene::new(lab(project), |_| (Task::Remove(Precopy::default()), None));
+        scene.lab.slow.insert((2, Slow::Stop));
+        scene.run(60);
+        assert_eq!(scene.steps.last().unwrap(), "resume n2");
+        if is_lost {
+            scene.fault = Some((0, Fault::NodeLost(2)));
+            scene.strike();
+        } else {
+            scene.lab.on.clear();
+            scene.lab.finish(Slow::Stop, Ok(()));
+        }
+        assert_eq!((scene.end(), scene.lab.done.contains(&"resume".into())), (problem, !is_lost));
     }
 }

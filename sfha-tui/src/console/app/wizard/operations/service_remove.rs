@@ -1,5 +1,6 @@
 //! Takes a service out of the cluster.
 
+use sfha_core::config::ServiceKind;
 use sfha_proto::status::ConstraintStatus;
 
 use super::*;
@@ -20,7 +21,11 @@ pub static OPERATION: Operation = Operation {
     plan: |app, wizard| {
         let name = wizard.text(Name::Target);
         let data = service(app, Some(&name), |it| it.in_sync.is_some());
-        let stops = (Tone::Bad, t!("plan-service-remove", name = name.as_str()));
+        let project = data.filter(|it| ServiceKind::of(&it.unit).project().is_some());
+        let stops = match project.and_then(|it| it.holder.as_deref()) {
+            Some(node) => (Tone::Warn, t!("plan-project-remove", name = name.as_str(), node = node)),
+            None => (Tone::Bad, t!("plan-service-remove", name = name.as_str())),
+        };
         let mut lines = match data {
             Some(it) if it.folders.is_empty() => {
                 vec![(Tone::Bad, t!("plan-database-remove", name = name.as_str()))]
