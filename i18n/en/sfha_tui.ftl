@@ -636,6 +636,7 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [exclude-replicated] this folder is inside a replicated folder. To leave it out, move it elsewhere and mount it from there.
         [project-resume] the service is removed, but Compose could not start the project.
         [project-changed] the service is removed, but its Compose files may have changed since it started. Read them before you start the project.
+        [project-key] sfha could not stop what this key starts. Use a Compose service instead, and wait for it with depends_on.
         [protect-node] a witness or a node on standby runs no project. Put this node into service first.
         [protect-vip] this VIP is not active, or this node cannot serve it. The status gives the reason.
         [protect-address] sfha finds no free address on a private network that the servers share. Add a VIP with sfha vip add, and name it with --with.

@@ -652,6 +652,7 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [exclude-replicated] ce dossier se trouve dans un dossier répliqué. Pour l’exclure, déplacez-le et montez-le depuis son nouvel emplacement.
         [project-resume] le service est retiré, mais Compose n’a pas pu démarrer le projet.
         [project-changed] le service est retiré, mais ses fichiers Compose ont pu changer depuis son démarrage. Relisez-les avant de démarrer le projet.
+        [project-key] sfha ne pourrait pas arrêter ce que cette clé démarre. Utilisez plutôt un service Compose, attendu par depends_on.
         [protect-node] un témoin ou un nœud en veille n’exécute aucun projet. Remettez d’abord ce nœud en service.
         [protect-vip] cette VIP n’est pas active, ou ce nœud ne peut pas la porter. L’état du cluster en donne la raison.
         [protect-address] sfha ne trouve aucune adresse libre sur un réseau privé commun aux serveurs. Ajoutez une VIP avec sfha vip add, et désignez-la avec --with.

@@ -111,7 +111,7 @@ impl Project {
         {
             return Ok(());
         }
-        let model = self.checked_model().await?;
+        let model = self.confinable_model().await?;
         match self.namesakes(&model).await {
             Ok(Namesakes::Clash(other)) => {
                 Err(Failure::new(ErrorCode::ProjectNameTaken).with("name", model.name()).with("path", other))
@@ -169,6 +169,12 @@ impl Project {
         Err(Unread::TimedOut)
     }
 
+    /// Only an operator's command is refused: a takeover still starts a project that an earlier version has accepted.
+    async fn confinable_model(&self) -> Result<Model, Failure> {
+        let model = self.checked_model().await?;
+        model.unconfinable_key().map_or(Ok(model), |key| Err(invalid("compose", &key, "project-key")))
+    }
+
     async fn checked_model(&self) -> Result<Model, Failure> {
         self.model().await.map_err(|why| match why {
             Unread::Invalid => invalid("folder", &self.folder, "project"),
@@ -184,7 +190,7 @@ impl Project {
         if !self.has_processes() {
             return Ok(());
         }
-        let model = self.checked_model().await?;
+        let model = self.confinable_model().await?;
         for image in model.images().into_iter().filter(|_| is_replicated) {
             if let Ok(None) = local_image(&image).await {
                 return Err(invalid("image", &image, "project-image"));

@@ -22,6 +22,9 @@ use crate::actuators::child;
 /// Docker's plugin, then the separate program of Debian 12.
 const PROGRAMS: [&[&str]; 2] = [&["docker", "compose"], &["docker-compose"]];
 
+/// Hooks in containers of their own, and services that a plugin provides.
+const UNCONFINABLE: [&str; 2] = ["pre_start", "provider"];
+
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -204,6 +207,13 @@ impl Model {
         self.document["volumes"][name] = serde_json::json!({"external": true, "name": name});
     }
 
+    /// A key that has Compose start something outside the control group of its service, as `SERVICE.KEY`.
+    pub fn unconfinable_key(&self) -> Option<String> {
+        let mut all = self.services().flat_map(|(name, it)| UNCONFINABLE.map(|key| (name, key, &it[key])));
+        all.find(|(.., value)| list(value).any(|it| !it.is_null()))
+            .map(|(name, key, _)| format!("{name}.{key}"))
+    }
+
     /// With all containers below the control group `parent`, and none that Docker restarts or Compose waits for.
     fn confined(&self, parent: &str) -> Value {
         let mut document = self.document.clone();
@@ -319,6 +329,17 @@ mod tests {
                 name,
                 "{variables}"
             );
+        }
+    }
+
+    #[test]
+    fn a_key_that_starts_something_outside_the_slice_is_named() {
+        for (service, key) in [
+            (json!({"post_start": [{"command": "a"}], "pre_start": []}), None),
+            (json!({"pre_start": [{"command": "migrate"}]}), Some("web.pre_start")),
+            (json!({"provider": {"type": "cloud"}}), Some("web.provider")),
+        ] {
+            assert_eq!(Model::of(json!({"services": {"web": service}})).unconfinable_key().as_deref(), key);
         }
     }
 
