@@ -1477,7 +1477,7 @@ not-ready-remedy = { $reason ->
             [no-value] Install Compose there; sfha notices it within a minute.
            *[other] In that folder, run: docker compose config (Debian 12: docker-compose config)
         }
-        [no-image] Fetch it there, or copy it if it is built: docker pull { $name }
+        [no-image] With --replicate, sfha copies it from the holder. Otherwise copy it there if it is built, or fetch it: docker pull { $name }
         [slow-compose] Check the load of that node, and its disks.
         [other-project] Put the same Compose and .env files on all nodes. If they are new, restart the service.
         [other-image] Put the same image on all nodes. If it is new, restart the service.

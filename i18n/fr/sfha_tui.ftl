@@ -1490,7 +1490,7 @@ not-ready-remedy = { $reason ->
             [no-value] Installez-y Compose ; sfha le détecte en une minute.
            *[other] Dans ce dossier, lancez : docker compose config (Debian 12 : docker-compose config)
         }
-        [no-image] Téléchargez-la sur ce nœud (ou copiez-la, si elle est construite) : docker pull { $name }
+        [no-image] Avec --replicate, sfha la copie depuis le nœud actif. Sinon, copiez-la si elle est construite, ou téléchargez-la : docker pull { $name }
         [slow-compose] Vérifiez la charge de ce nœud et ses disques.
         [other-project] Mettez les mêmes fichiers Compose et .env sur tous les nœuds. S’ils sont nouveaux, redémarrez le service.
         [other-image] Mettez la même image sur tous les nœuds. Si elle est nouvelle, redémarrez le service.

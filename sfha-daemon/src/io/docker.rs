@@ -260,12 +260,33 @@ pub async fn ping() -> io::Result<()> {
 pub struct Info {
     cgroup_driver: String,
     pub docker_root_dir: String,
+    #[serde(default)]
+    driver_status: Value,
 }
 
 impl Info {
     /// Whether Docker has systemd manage its control groups.
     pub fn uses_systemd(&self) -> bool {
         self.cgroup_driver == "systemd"
+    }
+
+    pub fn uses_containerd_store(&self) -> bool {
+        self.driver_status.to_string().contains("io.containerd.snapshotter")
+    }
+
+    /// The folders that an image may take room in. `data-root` does not move the store of containerd.
+    pub fn image_folders(&self) -> Vec<String> {
+        let of_containerd = || {
+            let config = std::fs::read_to_string("/etc/containerd/config.toml").unwrap_or_default();
+            let mut general = config.lines().take_while(|line| !line.trim_start().starts_with('['));
+            let root =
+                general.find_map(|line| line.trim_start().strip_prefix("root")?.split(['"', '\'']).nth(1));
+            Some(root.unwrap_or("/var/lib/containerd").to_owned()).filter(|it| Path::new(it).exists())
+        };
+        [self.docker_root_dir.clone()]
+            .into_iter()
+            .chain(self.uses_containerd_store().then(of_containerd).flatten())
+            .collect()
     }
 
     /// Where the driver `local` keeps a volume.

@@ -18,6 +18,7 @@ use super::{client, projects};
 use crate::actuators::compose::{Versions, fetched_name, has_room_for, local_image};
 use crate::io::docker;
 use crate::io::docker::images::{self, Image};
+use crate::storage::files;
 
 const INTERVAL: Duration = Duration::from_secs(3);
 
@@ -105,7 +106,7 @@ fn wishes(api: &Api, versions: &Versions) -> Vec<Wish> {
 impl Wish {
     /// What it leaves undone without an error shows in the status.
     async fn fulfil(&self, api: &Api, versions: &Versions) -> Result<()> {
-        let Self { service, holder, name, image } = self;
+        let Self { service, name, image, .. } = self;
         let Ok(own) = local_image(name).await else { return Ok(()) };
         // The name may be needed as it is by another project.
         let running = projects::running(&api.core.state());
@@ -118,21 +119,43 @@ impl Wish {
         }) {
             return Ok(());
         }
-        if images::inspect(&image.id).await?.is_none() {
-            ensure!(images::architecture().await? == image.architecture, "it is for another architecture");
-            if !has_room_for(image, &docker::info().await?).await? {
+        let (mut id, info) = (image.id.clone(), docker::info().await?);
+        if images::prove(&id).await.is_err() {
+            if !has_room_for(image, &info).await? {
                 return Ok(());
             }
             info!(service, image = name, bytes = image.bytes, "fetching an image");
-            let opened =
-                stream::open(&api.core.state(), api.key(), *holder, Purpose::Image(image.id.clone())).await;
-            images::load(opened.map_err(|failure| anyhow!("{failure}"))?).await?;
+            id = match (self.receive(api).await, image.digests.first()) {
+                (Err(error), Some(digest)) => {
+                    info!(image = name, %error, "pulling an image that the holder cannot provide");
+                    images::pull(digest).await?;
+                    images::prove(digest).await.map(|()| digest.clone())?
+                }
+                (received, _) => received?,
+            };
         }
         // With its name, the image counts as present. Docker does not sync the files of its layers.
-        let root = docker::info().await?.docker_root_dir;
-        tokio::task::spawn_blocking(move || crate::storage::files::sync_file_system(root.as_ref())).await??;
-        images::tag(&image.id, &fetched_name(name)).await?;
-        info!(service, image = name, id = image.id, "this node has the holder's image");
+        let sync =
+            move || info.image_folders().iter().try_for_each(|it| files::sync_file_system(it.as_ref()));
+        tokio::task::spawn_blocking(sync).await??;
+        images::tag(&id, &fetched_name(name)).await?;
+        // An error makes the next attempt wait.
+        ensure!(
+            local_image(name).await?.is_some_and(|it| it.is_same(image)),
+            "Docker describes it otherwise than on the holder"
+        );
+        info!(service, image = name, id, "this node has the holder's image");
         Ok(())
+    }
+
+    /// Returns its ID on this node. Each of Docker's two stores gives it another one.
+    async fn receive(&self, api: &Api) -> Result<String> {
+        ensure!(images::architecture().await? == self.image.architecture, "it is for another architecture");
+        let opened =
+            stream::open(&api.core.state(), api.key(), self.holder, Purpose::Image(self.image.id.clone()))
+                .await;
+        let id = images::load(opened.map_err(|failure| anyhow!("{failure}"))?).await?;
+        images::prove(&id).await?;
+        Ok(id)
     }
 }

@@ -45,7 +45,7 @@ pub fn import(node: &Node, engine: &str) {
     .unwrap();
 }
 
-/// Two imports of the same files are two images.
+/// The copy has the same ID, unlike a second import.
 fn copy_image(from: &Node, to: &Node, engine: &str) {
     let archive = from.sh(&format!("/usr/bin/{engine} save {IMAGE} | base64")).unwrap();
     to.write_file("/root/image", &archive).unwrap();
@@ -144,6 +144,9 @@ fn check_compose(debian: Debian) {
 
     cluster.node(second).sh(&format!("/usr/bin/docker rmi {IMAGE}")).unwrap();
     wait_lack(&cluster, second, Some(Obstacle::NoImage));
+    import(cluster.node(second), "docker");
+    wait_lack(&cluster, second, None);
+    cluster.node(second).write_file("/image/newer", "").unwrap();
     import(cluster.node(second), "docker");
     wait_lack(&cluster, second, Some(Obstacle::OtherImage));
     copy_image(cluster.node(first), cluster.node(second), "docker");

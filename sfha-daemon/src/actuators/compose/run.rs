@@ -20,7 +20,7 @@ use super::plan::{self, Stage};
 use super::watched::Watched;
 use super::{KILL_INTERVAL, Project, Version, data, reason, unreplicated, version};
 use crate::io::cgroups;
-use crate::io::docker::{self, Container};
+use crate::io::docker::{self, Container, Info};
 
 /// Time between two checks of the containers' processes.
 const WATCH_INTERVAL: Duration = Duration::from_millis(250);
@@ -127,7 +127,7 @@ impl Project {
         self.set("cgroup.freeze", "0")?;
         let serve = async {
             run.start(options, &old).await?;
-            run.serve(&written).await
+            run.serve(&written, &info).await
         };
         let outcome = tokio::select! {
             _ = terminate.recv() => Ok(()),
@@ -201,8 +201,8 @@ impl Run<'_> {
     }
 
     /// Only returns with an error.
-    async fn serve(&mut self, written: &Model) -> Result<()> {
-        let version = Version::of(written, self.watched.iter().map(|it| &it.container)).await;
+    async fn serve(&mut self, written: &Model, info: &Info) -> Result<()> {
+        let version = Version::of(written, info, self.watched.iter().map(|it| &it.container)).await;
         let version = version.context(ProjectFailure::NoDocker)?;
         self.project.note(Note::Networks, &version.networks);
         self.project.note(Note::LastVersion, &version);

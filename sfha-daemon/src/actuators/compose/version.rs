@@ -16,6 +16,9 @@ use crate::io::docker::{Container, Info};
 /// What a transfer of an image leaves free on Docker's disk.
 const RESERVE_BYTES: u64 = 256 << 20;
 
+/// The store of containerd reports the size of compressed layers. Unpacked, they are usually up to this much larger.
+const COMPRESSION: u64 = 3;
+
 /// By service of the cluster.
 pub type Versions = BTreeMap<String, Version>;
 
@@ -38,7 +41,11 @@ impl fmt::Debug for Version {
 }
 
 impl Version {
-    pub(super) async fn of(model: &Model, containers: impl Iterator<Item = &Container>) -> io::Result<Self> {
+    pub(super) async fn of(
+        model: &Model,
+        info: &Info,
+        containers: impl Iterator<Item = &Container>,
+    ) -> io::Result<Self> {
         let mut all = BTreeMap::new();
         for container in containers {
             all.extend(
@@ -46,6 +53,9 @@ impl Version {
                     .await?
                     .map(|image| (model.image_of(container.service()), image)),
             );
+        }
+        if info.uses_containerd_store() {
+            all.values_mut().for_each(|it: &mut Image| it.bytes = it.bytes.saturating_mul(COMPRESSION));
         }
         Ok(Self {
             resolved: model.digest(),
@@ -88,8 +98,13 @@ pub(super) async fn use_fetched(model: &mut Model) -> io::Result<()> {
 
 /// Docker needs room for the image and for its archive.
 pub(crate) async fn has_room_for(image: &Image, info: &Info) -> io::Result<bool> {
-    let folder = info.docker_root_dir.clone();
-    let disk = tokio::task::spawn_blocking(move || statvfs(folder.as_str())).await??;
-    Ok(disk.blocks_available().saturating_mul(disk.fragment_size()).saturating_sub(RESERVE_BYTES) / 2
-        >= image.bytes.max(1))
+    let (info, bytes) = (info.clone(), image.bytes.max(1));
+    let measure = move || {
+        info.image_folders().iter().try_fold(true, |fits, folder| {
+            let disk = statvfs(folder.as_str())?;
+            let free = disk.blocks_available().saturating_mul(disk.fragment_size());
+            Ok(fits && free.saturating_sub(RESERVE_BYTES) / 2 >= bytes)
+        })
+    };
+    tokio::task::spawn_blocking(measure).await?
 }

@@ -10,7 +10,8 @@ use hyper::body::Frame;
 use reqwest::header::CONTENT_TYPE;
 use reqwest::{Body, Method};
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::{Value, json};
+use sha2::{Digest as _, Sha256};
 use tokio::io::AsyncBufRead;
 use tokio::net::UnixStream;
 use tokio::sync::Notify;
@@ -23,6 +24,20 @@ use super::{CHANGE_TIMEOUT, call, escaped, get};
 /// Docker packs a whole image before it sends the first byte, and unpacks it after the last.
 const PACK_TIMEOUT: Duration = Duration::from_secs(900);
 
+/// What an image passes on to its containers.
+const SETTINGS: [&str; 10] = [
+    "Cmd",
+    "Entrypoint",
+    "Env",
+    "ExposedPorts",
+    "Healthcheck",
+    "Labels",
+    "StopSignal",
+    "User",
+    "Volumes",
+    "WorkingDir",
+];
+
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Image {
@@ -33,11 +48,15 @@ pub struct Image {
     pub bytes: u64,
     /// The paths for which it gets anonymous volumes.
     pub volumes: Vec<String>,
+    /// A digest of its layers and settings. Unlike the ID, it is the same in both of Docker's image stores.
+    pub content: Option<[u8; 32]>,
 }
 
 impl Image {
     pub fn is_same(&self, other: &Self) -> bool {
-        self.id == other.id || self.digests.iter().any(|it| other.digests.contains(it))
+        self.id == other.id
+            || (self.content.is_some() && self.content == other.content)
+            || self.digests.iter().any(|it| other.digests.contains(it))
     }
 }
 
@@ -46,6 +65,7 @@ pub async fn inspect(name: &str) -> io::Result<Option<Image>> {
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     Ok(get::<Value>(&format!("/images/{}/json", escaped(name))).await?.map(|it| Image {
         id: text(&it["Id"]),
+        content: content(&it),
         digests: it["RepoDigests"].as_array().into_iter().flatten().map(text).collect(),
         architecture: text(&it["Architecture"]),
         bytes: it["Size"].as_u64().unwrap_or_default(),
@@ -55,6 +75,14 @@ pub async fn inspect(name: &str) -> io::Result<Option<Image>> {
             .flat_map(|all| all.keys().cloned())
             .collect(),
     }))
+}
+
+/// Versions of Docker differ in which empty settings they show.
+fn content(image: &Value) -> Option<[u8; 32]> {
+    let layers = image["RootFS"]["Layers"].as_array().filter(|it| !it.is_empty())?;
+    let is_set = |value: &&Value| ![json!(null), json!(""), json!([]), json!({})].contains(value);
+    let settings = SETTINGS.map(|key| image["Config"].get(key).filter(is_set));
+    Some(Sha256::digest(json!([layers, image["Architecture"], settings]).to_string()).into())
 }
 
 /// That of this node, as images name it.
@@ -79,8 +107,8 @@ pub async fn save(id: &str) -> io::Result<impl AsyncBufRead + Unpin> {
     timeout(PACK_TIMEOUT, send(request)).await??.map(reader).ok_or_else(|| io::Error::other("no such image"))
 }
 
-/// Docker reports success before it has read the archive: look for the image afterwards.
-pub async fn load(archive: UnixStream) -> io::Result<()> {
+/// Returns the ID that the image has on this node.
+pub async fn load(archive: UnixStream) -> io::Result<String> {
     let progress = Arc::new(Notify::new());
     let frames = ReaderStream::with_capacity(archive, 1 << 16).map_ok(Frame::data).inspect_ok({
         let progress = Arc::clone(&progress);
@@ -93,7 +121,68 @@ pub async fn load(archive: UnixStream) -> io::Result<()> {
     };
     let stalls = async { while timeout(PACK_TIMEOUT, progress.notified()).await.is_ok() {} };
     tokio::select! {
-        answer = exchange => answer.map(drop),
+        answer = exchange => loaded_id(&answer?),
         () = stalls => Err(io::ErrorKind::TimedOut.into()),
+    }
+}
+
+/// Docker answers 200 before it has read the archive, and reports its errors in the body.
+fn loaded_id(answer: &str) -> io::Result<String> {
+    let mut id = None;
+    for line in answer.lines() {
+        let message: Value = serde_json::from_str(line).unwrap_or_default();
+        let text = message["stream"].as_str().unwrap_or(line).trim();
+        if let Some(error) =
+            message["errorDetail"]["message"].as_str().or(text.starts_with("Error").then_some(text))
+        {
+            return Err(io::Error::other(error));
+        }
+        id = text.strip_prefix("Loaded image ID: ").map(str::to_owned).or(id);
+    }
+    id.ok_or_else(|| io::Error::other("Docker has loaded no image"))
+}
+
+/// Pulls `REPOSITORY@DIGEST` without credentials. Docker reports errors in the body: [`prove`] the image afterwards.
+pub async fn pull(digest: &str) -> io::Result<()> {
+    call(Method::POST, &format!("/images/create?fromImage={}", escaped(digest)), "", PACK_TIMEOUT)
+        .await
+        .map(drop)
+}
+
+/// Fails unless Docker can create a container from the image. It may list one whose layers it could not unpack.
+pub async fn prove(id: &str) -> io::Result<()> {
+    // With a fixed name, an interrupted proof leaves one container at most.
+    let remove = || call(Method::DELETE, "/containers/sfha-image-test?v=1", "", CHANGE_TIMEOUT);
+    remove().await?;
+    let body = json!({"Image": id, "Entrypoint": ["never-started"], "NetworkDisabled": true}).to_string();
+    let created = call(Method::POST, "/containers/create?name=sfha-image-test", &body, PACK_TIMEOUT).await?;
+    created.ok_or_else(|| io::Error::other("the image is incomplete"))?;
+    remove().await.map(drop)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_load_has_failed_unless_it_names_an_image_and_no_error() {
+        let loaded = json!({"stream": "Loaded image ID: sha256:12\n"});
+        assert_eq!(loaded_id(&format!("{loaded}\r\n")).unwrap(), "sha256:12");
+        for error in [
+            json!({"stream": "Error unpacking image: no space\n"}),
+            json!({"errorDetail": {"message": "no space"}}),
+        ] {
+            assert!(loaded_id(&format!("{loaded}\n{error}")).unwrap_err().to_string().contains("no space"));
+        }
+        assert!(loaded_id("").is_err());
+    }
+
+    #[test]
+    fn only_layers_and_settings_tell_images_apart() {
+        let of =
+            |layer: &str, config: Value| content(&json!({"RootFS": {"Layers": [layer]}, "Config": config}));
+        let first = of("a", json!({"Env": ["V=1"], "User": "", "Labels": null, "Image": "x"}));
+        assert_eq!(first, of("a", json!({"Env": ["V=1"]})));
+        assert!(first != of("b", json!({"Env": ["V=1"]})) && first != of("a", json!({"Env": ["V=2"]})));
     }
 }
