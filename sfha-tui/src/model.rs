@@ -2,6 +2,7 @@
 
 pub mod assess;
 pub mod fencing_setup;
+pub mod groups;
 pub mod host;
 pub mod peer_config;
 pub mod token;

@@ -4,6 +4,7 @@ use sfha_proto::mesh::PeerStatus;
 use sfha_proto::status::{CheckError, NodeStatus, ServiceStatus, VipStatus};
 
 use super::{App, Item, View};
+use crate::model::groups;
 use crate::text::words::{self, Tone};
 use crate::text::{format, t};
 
@@ -226,9 +227,7 @@ impl App {
 
     fn constraints(&self, sort: SortBy, searched: bool, into: &mut Vec<Entry>) {
         let Some(status) = &self.feed.status else { return };
-        for (number, constraint) in status.constraints.iter().enumerate() {
-            let Some((name, rule)) = words::constraint(constraint) else { continue };
-            let (tone, state) = words::kept(status, constraint);
+        for (number, groups::Row { name, rule, tone, state }) in groups::rows(status) {
             let key = match sort {
                 SortBy::State => worst(tone),
                 _ => natural(name),

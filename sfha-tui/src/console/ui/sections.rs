@@ -10,6 +10,7 @@ use unicode_width::UnicodeWidthStr;
 use super::grid::{Column, Grid, Row};
 use super::{Spots, theme, widths};
 use crate::console::app::{App, Item, View};
+use crate::model::groups;
 use crate::text::words::{self, Tone};
 use crate::text::{format, t};
 
@@ -432,12 +433,11 @@ pub fn constraints(app: &App, items: &[Item]) -> Option<Section> {
         Column::left(t!("col-state"), u8::MAX),
         Column::left(t!("col-constraint"), u8::MAX),
     ]);
-    let mut shown = Vec::new();
+    let (mut shown, mut rows) = (Vec::new(), groups::rows(status));
+    let title = t!("section-constraints", count = rows.len());
     for item in items {
         let Item::Constraint(number) = item else { continue };
-        let Some(constraint) = status.constraints.get(*number) else { continue };
-        let Some((name, rule)) = words::constraint(constraint) else { continue };
-        let (tone, state) = words::kept(status, constraint);
+        let Some(groups::Row { name, rule, tone, state }) = rows.remove(number) else { continue };
         grid.row(Row {
             mark: theme::mark(app, tone),
             cells: vec![text(app, name), toned(app, tone, state), text(app, rule)],
@@ -445,7 +445,6 @@ pub fn constraints(app: &App, items: &[Item]) -> Option<Section> {
         });
         shown.push(item.clone());
     }
-    let title = t!("section-constraints", count = status.constraints.len());
     Some(Section {
         title,
         state: String::new(),
