@@ -2010,6 +2010,7 @@ screen-not-permitted = Logs and containers are for operators (access.operate) an
 screen-node-away = { $node } does not answer, so its log cannot be read.
 screen-volume = { $free } free of { $size }
 screen-containers = Containers { $count }
+screen-container-cpu = CPU { $time }
 screen-container-done = finished
 screen-container-exit = exited ({ $code })
 screen-container-state = { $state ->

@@ -2024,6 +2024,7 @@ screen-not-permitted = Journal et conteneurs sont réservés aux opérateurs (ac
 screen-node-away = { $node } ne répond pas : son journal est inaccessible.
 screen-volume = { $free } libres sur { $size }
 screen-containers = Conteneurs { $count }
+screen-container-cpu = CPU { $time }
 screen-container-done = terminé
 screen-container-exit = arrêté (code { $code })
 screen-container-state = { $state ->
@@ -2817,7 +2818,7 @@ protect-progress = Prêts : { $count }/{ $all }.
 protect-incomplete = sfha n’exécute pas ces services : { $names }.
 protect-incomplete-next = L’état du cluster en donne les raisons. Relancez ensuite sfha protect pour ajouter ce qui manque.
 done-protect = { $count ->
-        [one] Le cluster exécute désormais le projet.
+        [one] Le cluster exécute désormais { $count } projet.
        *[other] Le cluster exécute désormais les { $count } projets.
     }
 protect-clients = Faites pointer vos clients ou votre DNS vers { $address }.

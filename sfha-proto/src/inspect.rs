@@ -95,6 +95,13 @@ pub struct Container {
     /// Unix time in seconds.
     pub started_at: Option<i64>,
     pub exit_code: Option<i32>,
+    /// The TCP ports that it publishes.
+    #[serde(default)]
+    pub ports: Vec<u16>,
+    /// The processor time that it has used since its start.
+    pub cpu_ms: Option<u64>,
+    /// Without the cached files that the kernel can drop at once, as in `docker stats`.
+    pub memory_bytes: Option<u64>,
 }
 
 codes! {

@@ -1,10 +1,13 @@
 //! The containers of a service.
 
+use std::collections::BTreeSet;
+
 use jiff::Timestamp;
 use sfha_core::config::ServiceKind;
 use sfha_proto::inspect::{self, ContainerState};
 
 use super::DOCKER_TIMEOUT;
+use crate::io::cgroups;
 use crate::io::docker::{self, Container, Health, Phase};
 
 /// A cursor has a position for each, and has to fit into a request between nodes.
@@ -35,6 +38,7 @@ fn describe(container: &Container) -> inspect::Container {
         (_, Health::Unhealthy) => ContainerState::Unhealthy,
         (_, Health::Healthy | Health::Unchecked) => ContainerState::Running,
     };
+    let group = cgroups::of_process(seen.pid);
     inspect::Container {
         service: container.service().to_owned(),
         image: container.image_name().to_owned(),
@@ -42,5 +46,8 @@ fn describe(container: &Container) -> inspect::Container {
         started_at: seen.started_at.parse().ok().map(Timestamp::as_second).filter(|it| *it > 0),
         exit_code: seen.exit_code.try_into().ok().filter(|_| state == ContainerState::Exited),
         state,
+        ports: BTreeSet::from_iter(container.published().map(|it| it.port())).into_iter().collect(),
+        cpu_ms: group.as_deref().and_then(cgroups::cpu_ms),
+        memory_bytes: group.as_deref().and_then(cgroups::memory_bytes),
     }
 }

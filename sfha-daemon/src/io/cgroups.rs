@@ -25,3 +25,23 @@ pub fn is_frozen(pid: u32) -> bool {
     let read = || fs::read_to_string(folder(&of_process(pid)?)?.join("cgroup.freeze")).ok();
     read().is_some_and(|it| it.trim() == "1")
 }
+
+pub fn cpu_ms(group: &str) -> Option<u64> {
+    Some(counter(group, "cpu.stat", "usage_usec ")? / 1000)
+}
+
+/// `None` if the kernel does not count the memory of that group.
+pub fn memory_bytes(group: &str) -> Option<u64> {
+    Some(counter(group, "memory.current", "")?.saturating_sub(counter(
+        group,
+        "memory.stat",
+        "inactive_file ",
+    )?))
+}
+
+fn counter(group: &str, file: &str, prefix: &str) -> Option<u64> {
+    fs::read_to_string(folder(group)?.join(file))
+        .ok()?
+        .lines()
+        .find_map(|line| line.strip_prefix(prefix)?.parse().ok())
+}

@@ -79,6 +79,9 @@ impl World {
             state: ContainerState::Running,
             started_at: Some(failed_at + 4),
             exit_code: None,
+            ports: Vec::new(),
+            cpu_ms: None,
+            memory_bytes: None,
         };
         let time_ms = failed_at * 1000;
         let lines = FAILURE_LOG.iter().map(|it| line(*it, time_ms)).collect();

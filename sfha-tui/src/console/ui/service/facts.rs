@@ -20,6 +20,7 @@ const FAILURE_LINES: usize = 4;
 /// Keeps the graphs of adjacent copies apart.
 const HEADROOM: f64 = 1.4;
 const MAX_NAME_COLUMNS: usize = 24;
+const MAX_PORTS: usize = 3;
 
 pub fn pairs(app: &App, service: &ServiceStatus) -> Vec<Pair> {
     let Some(status) = &app.feed.status else { return Vec::new() };
@@ -55,7 +56,8 @@ pub fn containers(app: &App, width: usize) -> Lines {
     if containers.is_empty() {
         return Vec::new();
     }
-    let mut grid = Grid::new([u8::MAX, u8::MAX, 1, 2].map(|rank| Column::left(String::new(), rank)).into());
+    let mut grid =
+        Grid::new([u8::MAX, u8::MAX, 1, 2, 3].map(|rank| Column::left(String::new(), rank)).into());
     for container in containers {
         let (tone, state) = state(container);
         let since = container.started_at.filter(|_| container.state != ContainerState::Exited);
@@ -69,12 +71,19 @@ pub fn containers(app: &App, width: usize) -> Lines {
             Span::styled(state, theme::tone(app, tone)),
             Span::styled(since.unwrap_or_default(), theme::dim(app)),
             Span::styled(visible(&container.image), theme::plain(app)),
+            Span::styled(usage(container), theme::plain(app)),
         ];
         grid.row(Row { mark: theme::mark(app, tone), cells, selected: false });
     }
     let mut lines = grid.lines(app, width, &[], |_| true);
     lines[0] = rule(app, width, t!("screen-containers", count = containers.len()), "");
     lines
+}
+
+fn usage(container: &Container) -> String {
+    let ports = container.ports.iter().take(MAX_PORTS).map(|port| format!(":{port}"));
+    let cpu = container.cpu_ms.map(|ms| t!("screen-container-cpu", time = format::span(ms / 1000)));
+    Vec::from_iter(ports.chain(cpu).chain(container.memory_bytes.map(format::size))).join("  ")
 }
 
 /// Never red: the state of the service tells whether to act.
