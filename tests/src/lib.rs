@@ -26,4 +26,5 @@ pub mod recipe;
 #[path = "../sim/src/rng.rs"]
 pub mod rng;
 #[cfg(feature = "tools")]
+pub mod server;
 pub mod terminal;

@@ -129,6 +129,8 @@ mod routers;
 mod second_year;
 #[path = "e2e/secrets.rs"]
 mod secrets;
+#[path = "e2e/server.rs"]
+mod server;
 #[path = "e2e/services.rs"]
 mod services;
 #[path = "e2e/settings.rs"]

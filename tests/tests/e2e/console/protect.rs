@@ -257,3 +257,23 @@ fn protected_services_are_changed_repaired_and_restored() {
     console.quit();
     wait_page(&cluster, wiki, "data/note", "good");
 }
+
+#[test]
+fn a_whole_server_is_protected_by_one_wizard_on_debian_13() {
+    let mut scene = crate::server::Scene::new("protect-all");
+    // Without a disk to leave out, only the size has to be typed, because the lab's disks are small.
+    scene.server.run(0, "umount /mnt/films").unwrap();
+    let mut console = Console::open(&scene.server.cluster, 0);
+    console.see(&["Nœuds 3/3", "témoin"]);
+    console.press("p");
+    console.see(&["Tous les projets Compose"]);
+    console.press("\r\r\r\r512M\r");
+    console.see_later(&["basculeront ensemble", "partagé par"]);
+    console.confirm();
+    console.0.see(&["● Tout va bien."], 15 * MAX_WAIT).unwrap();
+    console.close();
+    console.press("3G");
+    console.see(&["groupe"]);
+    console.quit();
+    scene.survives_a_power_cut();
+}

@@ -1,0 +1,113 @@
+//! The reference server: seven Compose projects on the first of two servers, and a witness without Docker.
+//!
+//! On Debian 13, the second server has Docker's other image store.
+
+use std::process::Command;
+
+use anyhow::{Context as _, Result, ensure};
+use serde_json::json;
+
+use crate::application::install_docker;
+use crate::cluster::{Cluster, MAX_WAIT, target_folder};
+use crate::lab::{Debian, LabOptions, Node, PLAIN_FOLDER, wait_until};
+use crate::pages::root;
+
+/// In an order in which plain Compose can start them.
+pub const PROJECTS: [&str; 7] = ["db", "wiki", "blog", "photos", "git", "dns", "proxy"];
+
+/// The first free address of the lab's network, which `sfha protect` proposes.
+pub const ADDRESS: &str = "10.77.0.240";
+
+/// A cluster whose first node runs the projects without sfha.
+pub struct Server {
+    /// Its third node is the witness.
+    pub cluster: Cluster,
+}
+
+impl Server {
+    /// The nodes of the `options` must be of that release.
+    pub fn new(options: LabOptions, debian: Debian) -> Result<Self> {
+        let server = Self { cluster: Cluster::fresh(options.with_volatile_disks())? };
+        let cluster = &server.cluster;
+        cluster.lab().nodes()[..2].iter().try_for_each(|node| prepare(node, debian))?;
+        let packed = Command::new("sh")
+            .arg(root().join("tests/applications/server/image.sh"))
+            .arg(cluster.node(0).disk().join("root/image.tar"))
+            .arg(target_folder().canonicalize()?.join("node-packages/redis-server"))
+            .status()?;
+        ensure!(packed.success(), "cannot pack the image");
+        server.run(0, include_str!("../applications/server/install.sh"))?;
+        cluster.join(1, &cluster.init(0)?.token)?;
+        server.run(2, &format!("sfha join --witness {}", cluster.token(0)?.token))?;
+        cluster.lab().nodes().iter().try_for_each(Node::sync_disk)?;
+        Ok(server)
+    }
+
+    /// Returns both outputs of a script.
+    pub fn run(&self, node: usize, script: &str) -> Result<String> {
+        let script = format!("export SFHA_LANG=en DOCKER_BUILDKIT=0; exec 2>&1; {script}");
+        let output = self.cluster.node(node).exec_within(20 * MAX_WAIT, &["sh", "-ec", &script])?;
+        ensure!(output.success(), "{script}\n{}", output.stdout);
+        Ok(output.stdout)
+    }
+
+    /// What a client gets through the proxy.
+    pub fn get(&self, address: &str, path: &str) -> String {
+        self.ask(&[
+            "curl",
+            "--silent",
+            "--insecure",
+            "--noproxy",
+            "*",
+            "--max-time",
+            "2",
+            &format!("https://{address}/{path}"),
+        ])
+    }
+
+    fn ask(&self, command: &[&str]) -> String {
+        self.cluster.lab().client().exec(command).map(|it| it.stdout.trim().to_owned()).unwrap_or_default()
+    }
+
+    /// Waits until each application answers, with these notes and that version of the blog.
+    pub fn wait_answers(&self, address: &str, notes: &str, version: u32) -> Result<()> {
+        let expected = [
+            format!("wiki {notes}"),
+            format!("blog {notes} {version}"),
+            format!("photos {notes}"),
+            "ref: refs/heads/kept".to_owned(),
+        ];
+        for (path, expected) in ["wiki", "blog", "photos", "git/code/HEAD"].into_iter().zip(expected) {
+            wait_until(&expected, 3 * MAX_WAIT, || self.get(address, path) == expected).with_context(
+                || format!("{}\n{}", self.get(address, path), self.run(2, "sfha status").unwrap_or_default()),
+            )?;
+        }
+        let dig = [
+            "dig",
+            "+short",
+            "+noedns",
+            "+time=1",
+            "+tries=1",
+            "-p",
+            "5353",
+            &format!("@{address}"),
+            "wiki.home",
+        ];
+        wait_until("an answer of the DNS", MAX_WAIT, || self.ask(&dig) == ADDRESS).map(drop)
+    }
+}
+
+fn prepare(node: &Node, debian: Debian) -> Result<()> {
+    node.write_file("/etc/systemd/system/job.timer", "[Timer]\nOnCalendar=daily\n")?;
+    node.write_file("/etc/systemd/system/job.service", "[Service]\nType=oneshot\nExecStart=true\n")?;
+    if debian == Debian::Bookworm {
+        return install_docker(node);
+    }
+    let settings = json!({"data-root": format!("{PLAIN_FOLDER}/docker"), "features": {"containerd-snapshotter": node.index() == 1}});
+    node.write_file("/etc/docker/daemon.json", &settings.to_string())?;
+    node.write_file(
+        "/etc/containerd/config.toml",
+        &format!("version = 2\nroot = \"{PLAIN_FOLDER}/containerd\"\n"),
+    )?;
+    node.sh("rm -f /etc/init.d/docker; systemctl enable --now docker").map(drop)
+}
