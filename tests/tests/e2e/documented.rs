@@ -34,6 +34,14 @@ const PROGRAMS: &[&str] = &[
 /// Commands or prefixes that are not typed here, with the reason.
 const NOT_TYPED_HERE: &[(&str, &str)] = &[
     ("sfha service restart cache --all-copies", "redis_operations.rs"),
+    ("sfha protect", "needs Docker; tested in `server`"),
+    ("sfha protect --dry-run", "likewise"),
+    ("sfha join --witness", "likewise"),
+    ("sfha failover server", "likewise"),
+    ("sfha service set photos --exclude /mnt/films", "likewise"),
+    ("sfha service add job job.timer --with server", "likewise"),
+    ("sfha service restart blog", "likewise"),
+    ("sfha service remove blog", "likewise"),
     ("pveum ", "is for a Proxmox VE host"),
     ("for id in 101 102 103; do pveum ", "is for a Proxmox VE host"),
     ("ha-manager ", "is for a Proxmox VE host"),
@@ -79,6 +87,7 @@ const PAGES: &[(&str, &str)] = &[
     ("controles", "checks"),
     ("depannage", "troubleshooting"),
     ("deux-serveurs", "two-servers"),
+    ("serveur", "server"),
     ("pannes-partielles", "degraded"),
     ("tolerance", "readiness"),
     ("exploitation", "operations"),

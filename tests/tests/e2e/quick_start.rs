@@ -74,7 +74,8 @@ fn followed_on(debian: Debian, label: &str) {
     cluster.lab().client().exec_ok(&["ip", "addr", "add", "192.0.2.250/24", "dev", "eth0"]).unwrap();
 
     let blocks = blocks(&root().join(PAGE));
-    let [install, init, join, address, moves] = blocks.as_slice() else { panic!("{blocks:#?}") };
+    // The last step needs Docker, and is tested in `server`.
+    let [install, init, join, address, moves, _] = blocks.as_slice() else { panic!("{blocks:#?}") };
     thread::scope(|scope| {
         for node in nodes {
             scope.spawn(move || install.iter().for_each(|line| drop(enter(node, line))));
@@ -82,11 +83,11 @@ fn followed_on(debian: Debian, label: &str) {
     });
     let first = &nodes[0];
     let mut said: String = init.iter().map(|line| enter(first, line)).collect();
-    for node in &nodes[1..] {
+    for (node, line) in nodes[1..].iter().zip(join) {
         let token = said.split_whitespace().find(|word| word.starts_with("sfha-join://")).unwrap();
-        for line in join {
-            enter_and_answer(node, line, token);
-        }
+
+        enter_and_answer(node, line, token);
+
         said = enter(first, "sfha mesh token");
     }
     cluster.wait_in_step(&[0, 1, 2], MAX_WAIT).unwrap();
