@@ -44,6 +44,7 @@ const WITH_OWN_SCHEMA: &[&str] = &[
     "failover",
     "reload",
     "propagate",
+    "protect",
     "simulate",
     "config-check",
     "config-example",

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use serde_json::{Value, json};
+use sfha_proto::protect::{PlannedService, ProtectPlan};
 
 #[path = "../../../tests/src/documents.rs"]
 mod documents;
@@ -139,6 +140,14 @@ fn daemon(name: &'static str) -> Fake {
                 json!({"node": "node2", "level": "watchdog", "power": null, "error": null, "elapsed_ms": 5});
             result(request, json!({"schema": 1, "by": "node1", "results": [tested]}))
         }
+        "operation.protect" => {
+            let plan = ProtectPlan {
+                dry_run: true,
+                services: vec![PlannedService::default()],
+                ..ProtectPlan::default()
+            };
+            result(request, serde_json::to_value(plan).unwrap())
+        }
         "standby" => error(request, "no-quorum", json!({"votes": 1, "needed": 2})),
         _ => result(request, json!({})),
     })
@@ -192,6 +201,7 @@ fn every_document_matches_its_schema() {
             check.as_str(),
             "config-example",
             "config-export",
+            "protect --dry-run",
             "service logs app",
             "service set app --restarts 1",
             "vip set web --no-check",
