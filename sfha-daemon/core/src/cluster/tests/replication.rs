@@ -22,6 +22,8 @@ use crate::{Command, Event, NodeId};
 #[derive(Default)]
 pub(super) struct Copies {
     positions: BTreeMap<NodeId, Position>,
+    /// These nodes have received one more write of that service than the others.
+    ahead: Vec<(NodeId, &'static str)>,
     wait_for: Vec<String>,
     /// What all calls of `position` fail with.
     problem: Option<DriverProblem>,
@@ -34,10 +36,13 @@ impl Copies {
         self.positions.entry(node).or_insert(Position::new(node.to_string(), 0))
     }
 
-    pub(super) fn answer(&mut self, node: NodeId, step: Step, context: Context) -> Answer {
+    pub(super) fn answer(&mut self, node: NodeId, name: &str, step: Step, context: Context) -> Answer {
         match step {
             Step::Position if let Some(problem) = self.problem.clone() => return Answer::Failed(problem),
-            Step::Position => return Answer::At(self.of(node).clone()),
+            Step::Position => {
+                let number = self.of(node).number + u64::from(self.ahead.contains(&(node, name)));
+                return Answer::At(Position { number, ..self.of(node).clone() });
+            }
             Step::Rebuild => self.of(node).data_id = context.data_id.unwrap(),
             Step::Lead if let Some(answer) = self.next_lead.take() => return answer,
             Step::Lead => self.wait_for = context.wait_for,

@@ -77,7 +77,7 @@ pub(super) fn choose(cx: &GrantContext<'_>, name: &str, candidate: &Candidate, o
         if is_awaited && candidate.deadline.is_some() {
             return Choice::Wait;
         }
-        rivals.extend(is_rival.then_some((copy, node)));
+        rivals.extend((is_rival && !would_bounce(cx, name, node)).then_some((copy, node)));
     }
     // Among equals, this node comes first.
     rivals.push((own, cx.me));
@@ -91,6 +91,17 @@ pub(super) fn choose(cx: &GrantContext<'_>, name: &str, candidate: &Candidate, o
         return choice;
     }
     choices.find(|(copy, _)| suffices(copy)).map_or(choice, |(_, choice)| choice)
+}
+
+/// The snapshots of several volumes reach two replicas in any order. If each had the newest of one volume, their group would
+/// move between the two for ever.
+fn would_bounce(cx: &GrantContext<'_>, name: &str, to: NodeId) -> bool {
+    let is_replica =
+        cx.state.volume_of(name).is_some() && cx.state.copies.get(name).is_some_and(|it| it.primary != to);
+    let number = |other: &str, node| cx.ledger.copy(other, node)?.number();
+    let mut others = cx.state.order().group_of(name).iter().filter(|it| *it != name);
+    is_replica
+        && others.any(|other| number(other, to).is_some_and(|there| Some(there) < number(other, cx.me)))
 }
 
 /// Another node could be promoted if this one gave the service up.

@@ -69,7 +69,7 @@ impl Lab {
             }
             Action::Copy { id: action, name, step, context, .. } => {
                 self.done.push(format!("{id} {step:?} {name}"));
-                let answer = self.copies.answer(id, step, *context);
+                let answer = self.copies.answer(id, &name, step, *context);
                 return self.net.datagrams.push_back((id, Event::CopyAnswered { id: action, name, answer }));
             }
             Action::RestartService { id: action, name, service } => {

@@ -198,3 +198,21 @@ fn a_node_that_is_needed_does_not_become_a_witness() {
     assert_eq!((reason(&lab, 4), in_sync(&lab)), ("only-witnesses", "n2 n3".into()));
     assert_eq!(lab.nodes[&1].state().format, 5);
 }
+
+#[test]
+fn a_group_settles_although_each_replica_is_ahead_with_another_volume() {
+    for (ahead, holder) in [([(1, "db"), (3, "web")], 1), ([(3, "db"), (3, "web")], 3)] {
+        let mut lab = lab(application("/srv/a"));
+        lab.propose(
+            1,
+            2,
+            Command::AddService { name: "web".into(), service: Box::new(application("/srv/b")), check: None },
+        );
+        lab.pass(10_000);
+        lab.copies.ahead = ahead.into();
+        lab.done.clear();
+        keep(&mut lab, &[1, 3]);
+        assert_eq!(["db", "web"].map(|name| lab.holders(name)), [[holder]; 2]);
+        assert_eq!(lab.done.iter().filter(|it| it.contains("promote")).count(), 2);
+    }
+}
