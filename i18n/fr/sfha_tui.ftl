@@ -884,8 +884,8 @@ error-already-exists = { $kind ->
     }.
     .bare = Ce nom ou cette adresse est déjà utilisé.
     .next = Choisissez un autre nom ou une autre adresse.
-error-still-needed = Des services accompagnent { $name } : { $by }.
-    .bare = Des services l’accompagnent.
+error-still-needed = Des services sont associés à { $name } : { $by }.
+    .bare = Des services lui sont associés.
     .next = Retirez-les d’abord, ou supprimez leur clé « with » dans config.yml : sfha reload
 error-no-candidate = { $resource ->
         [no-value] { $name ->
@@ -1958,7 +1958,7 @@ details-constraint = Contrainte
 pair-bound = Ressource
 pair-rule = Règle
 pair-prefers = Préférences
-pair-only = Nœuds permis
+pair-only = Nœuds autorisés
 pair-load = Charge du démon
 constraint-with = sur le nœud de { $name }
 constraint-after = après { $name }
