@@ -1497,7 +1497,7 @@ not-ready-remedy = { $reason ->
         [no-room] Libérez de la place sur le disque de Docker ; voir : docker system df
         [no-network] sfha le crée dès que le projet tourne. S’il manque toujours, libérez son sous-réseau sur ce nœud, et arrêtez les conteneurs qui utilisent un réseau de ce nom.
         [no-volume] Créez-le sur ce nœud, avec les mêmes options : docker volume create { $name }
-        [no-path] Copiez-le sur ce nœud.
+        [no-path] Copiez-le sur ce nœud. Une flèche désigne un lien symbolique : créez-le avec ln -s.
         [other-docker-root] Donnez à Docker le même data-root sur tous les nœuds.
         [name-taken] Donnez un autre COMPOSE_PROJECT_NAME dans le fichier .env de l’un des deux.
         [local-data] Répliquez ces données (--replicate, ou replicas.folders), ou placez-les sur un stockage partagé. Si chaque nœud doit avoir les siennes, passez --exclude ou --local-data à sfha service set.

@@ -49,6 +49,7 @@ mod readiness;
 mod reason;
 mod run;
 mod supervision;
+mod surroundings;
 mod unreplicated;
 mod version;
 mod watched;

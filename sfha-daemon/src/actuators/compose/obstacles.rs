@@ -46,6 +46,8 @@ impl Candidate<'_> {
             Some((Obstacle::NoNetwork, name))
         } else if let Some(found) = self.external_volume().await? {
             Some(found)
+        } else if let Some(found) = self.surroundings().await? {
+            Some(found)
         } else if let Some(path) = self.missing_path().await? {
             Some((Obstacle::NoPath, path))
         } else {
@@ -80,6 +82,12 @@ impl Candidate<'_> {
             }
         }
         Ok(None)
+    }
+
+    async fn surroundings(&self) -> io::Result<Option<(Obstacle, String)>> {
+        let Some(wanted) = self.wanted.map(|it| it.surroundings.clone()) else { return Ok(None) };
+        let excluded = self.excluded.to_vec();
+        Ok(tokio::task::spawn_blocking(move || wanted.difference(&excluded)).await?)
     }
 
     /// A file or folder that the project only reads. Docker would make an empty folder in its place.

@@ -17,6 +17,7 @@ use super::model::Model;
 use super::namesakes::Namesakes;
 use super::notes::{Note, Problems, Settings};
 use super::plan::{self, Stage};
+use super::surroundings::Surroundings;
 use super::watched::Watched;
 use super::{KILL_INTERVAL, Project, Version, data, reason, unreplicated, version};
 use crate::io::cgroups;
@@ -94,6 +95,7 @@ impl Project {
             Namesakes::Harmless => &[],
             Namesakes::Clash(other) => bail!("{}: {other}", ProjectFailure::NameTaken),
         };
+        let surroundings = Surroundings::of(&written, &settings.replicated).await?;
         if let Some(file) = &settings.hosts_file {
             let left = data::left_behind(
                 &data::stores(&written, &info, &settings.replicated).await?,
@@ -103,6 +105,7 @@ impl Project {
             unreplicated::claim(
                 file,
                 &left,
+                surroundings.links.keys(),
                 &nix::unistd::gethostname()?.to_string_lossy(),
                 settings.local_data,
             )?;
@@ -127,7 +130,7 @@ impl Project {
         self.set("cgroup.freeze", "0")?;
         let serve = async {
             run.start(options, &old).await?;
-            run.serve(&written, &info).await
+            run.serve(&written, &info, surroundings).await
         };
         let outcome = tokio::select! {
             _ = terminate.recv() => Ok(()),
@@ -201,8 +204,9 @@ impl Run<'_> {
     }
 
     /// Only returns with an error.
-    async fn serve(&mut self, written: &Model, info: &Info) -> Result<()> {
-        let version = Version::of(written, info, self.watched.iter().map(|it| &it.container)).await;
+    async fn serve(&mut self, written: &Model, info: &Info, surroundings: Surroundings) -> Result<()> {
+        let version =
+            Version::of(written, info, surroundings, self.watched.iter().map(|it| &it.container)).await;
         let version = version.context(ProjectFailure::NoDocker)?;
         self.project.note(Note::Networks, &version.networks);
         self.project.note(Note::LastVersion, &version);

@@ -16,18 +16,27 @@ use crate::storage::files;
 
 /// Notes that the project runs with the `folders` of this host. It fails if this host has nothing in a folder that another
 /// one has used, unless each node is meant to have its own `local_data`.
-pub fn claim(file: &Path, folders: &[String], host: &str, local_data: bool) -> Result<()> {
+///
+/// The `links` lead into the volume on this host. A host that lacks one would have an empty folder in its place.
+pub fn claim<'a>(
+    file: &Path,
+    folders: &[String],
+    links: impl IntoIterator<Item = &'a String>,
+    host: &str,
+    local_data: bool,
+) -> Result<()> {
     let noted: BTreeMap<String, String> = match fs::read(file) {
         Err(error) if error.kind() == ErrorKind::NotFound => BTreeMap::new(),
         read => serde_json::from_slice(&read?)?,
     };
     let folders = folders.iter().filter(|it| it.starts_with('/') && !is_of_node(it) && !local_data);
-    let claimed = BTreeMap::from_iter(folders.map(|folder| (folder.clone(), host.to_owned())));
+    let mut claimed = BTreeMap::from_iter(folders.map(|folder| (folder.clone(), host.to_owned())));
     for (folder, other) in &noted {
         if claimed.contains_key(folder) && is_data_elsewhere(other, host, || has_nothing(folder)) {
             bail!("{folder}: {}: {other}", ProjectFailure::DataElsewhere);
         }
     }
+    claimed.extend(links.into_iter().map(|link| (link.clone(), host.to_owned())));
     // A full volume must not keep the project from starting.
     if claimed != noted
         && let Err(failure) = files::write_atomic(file, &serde_json::to_vec(&claimed)?, 0o600)
@@ -51,12 +60,21 @@ mod tests {
         let root = tempfile::tempdir().unwrap();
         let (file, folder) = (root.path().join("hosts"), root.path().join("uploads"));
         let starts =
-            |host, local_data| claim(&file, &[folder.display().to_string()], host, local_data).is_ok();
+            |host, local_data| claim(&file, &[folder.display().to_string()], [], host, local_data).is_ok();
         assert!(starts("a", false) && !starts("b", false));
         fs::create_dir(&folder).unwrap();
         assert!(!starts("b", false) && starts("a", false));
         assert!(starts("b", true) && starts("b", false) && !starts("a", false));
         fs::write(folder.join("copied by hand"), "").unwrap();
         assert!(starts("a", false));
+    }
+
+    #[test]
+    fn a_host_that_lacks_a_link_into_the_volume_does_not_start_on_an_empty_folder() {
+        let root = tempfile::tempdir().unwrap();
+        let (file, link) = (root.path().join("hosts"), [root.path().join("data").display().to_string()]);
+        claim(&file, &[], &link, "a", false).unwrap();
+        assert!(claim(&file, &link, [], "b", false).is_err());
+        claim(&file, &[], &link, "b", false).unwrap();
     }
 }

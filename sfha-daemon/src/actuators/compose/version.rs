@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::inputs::Digest;
 use super::model::Model;
 use super::networks;
+use super::surroundings::Surroundings;
 use crate::io::docker::images::{self, Image};
 use crate::io::docker::networks::Network;
 use crate::io::docker::{Container, Info};
@@ -32,6 +33,8 @@ pub struct Version {
     pub(crate) images: BTreeMap<String, Image>,
     #[serde(default)]
     pub(super) networks: Vec<Network>,
+    #[serde(default)]
+    pub(super) surroundings: Surroundings,
 }
 
 impl fmt::Debug for Version {
@@ -44,6 +47,7 @@ impl Version {
     pub(super) async fn of(
         model: &Model,
         info: &Info,
+        surroundings: Surroundings,
         containers: impl Iterator<Item = &Container>,
     ) -> io::Result<Self> {
         let mut all = BTreeMap::new();
@@ -62,6 +66,7 @@ impl Version {
             files: model.inputs.is_complete.then_some(model.inputs.digest),
             images: all,
             networks: networks::of_holder(model).await,
+            surroundings,
         })
     }
 
