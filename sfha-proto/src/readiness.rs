@@ -21,7 +21,7 @@ pub struct NotReady {
 pub struct MissingTie {
     /// The other service.
     pub service: String,
-    /// The path of a folder, or the name of a Docker network.
+    /// The path of a folder, the name of a Docker network, or `container:NAME`.
     pub shared: String,
     /// The value of `with` that keeps them together.
     pub with: Vec<String>,

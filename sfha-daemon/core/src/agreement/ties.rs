@@ -1,4 +1,4 @@
-//! Finds Compose projects that share a folder or a network, and that a move could separate.
+//! Finds Compose projects that share a folder, a network or a container, and that a move could separate.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,6 +14,10 @@ pub struct Needs {
     pub paths: Paths,
     /// The names of Docker's bridges.
     pub networks: BTreeSet<String>,
+    /// Its own containers, as `container:NAME`.
+    pub containers: BTreeSet<String>,
+    /// The containers whose network, processes or volumes it uses, in the same form.
+    pub joined: BTreeSet<String>,
 }
 
 /// One tie for each project that lacks any. Of two projects on a network, only one is asked to join the other.
@@ -33,8 +37,12 @@ pub fn missing(state: &ClusterState, projects: &BTreeMap<String, Needs>) -> BTre
         let is_tied = |other: &String| {
             order.group_of(name).contains(other) && order.ordered_with(name).contains(other.as_str())
         };
-        let folders = state
+        let joined = projects.iter().filter(|(other, _)| *other != name).filter_map(|(other, theirs)| {
+            Some((other, needs.joined.intersection(&theirs.containers).next()?))
+        });
+        let needed = state
             .lenders(&needs.paths)
+            .chain(joined)
             .filter(|(other, _)| !is_tied(other))
             .map(|(other, path)| (other, path, other));
         let networks = projects.iter().filter(|(other, _)| weight(other) > weight(name)).filter_map(
@@ -48,7 +56,7 @@ pub fn missing(state: &ClusterState, projects: &BTreeMap<String, Needs>) -> BTre
         );
         let mut networks = Vec::from_iter(networks);
         networks.sort_by_key(|(other, ..)| std::cmp::Reverse(weight(other)));
-        let (other, shared, target) = folders.chain(networks).find(|(other, ..)| may_meet(name, other))?;
+        let (other, shared, target) = needed.chain(networks).find(|(other, ..)| may_meet(name, other))?;
         let with = with.iter().chain([target]).cloned().collect();
         Some((name.clone(), MissingTie { service: other.clone(), shared: shared.clone(), with }))
     };
@@ -71,6 +79,7 @@ mod tests {
             ("blog", "front", "/x"),
             ("dns", "own", "/x"),
             ("proxy", "front", "/x"),
+            ("tunnel", "none", "/x"),
             ("wiki", "front", "/blog/public"),
         ] {
             let (folder, mut replicas) = (format!("/{name}"), Box::new(Replicas::new(Driver::Volume)));
@@ -80,13 +89,25 @@ mod tests {
                 .services
                 .insert(name.into(), Service { replicas: Some(replicas), with, ..Service::new(name) });
             let paths = Paths { folder, written: Vec::new(), read: vec![read.into()] };
-            projects.insert(name.to_owned(), Needs { paths, networks: [network.into()].into() });
+            projects.insert(
+                name.to_owned(),
+                Needs {
+                    paths,
+                    networks: [network.into()].into(),
+                    containers: [format!("container:{name}")].into(),
+                    joined: BTreeSet::new(),
+                },
+            );
         }
+        projects.get_mut("tunnel").unwrap().joined.insert("container:dns".into());
         let found = missing(&state, &projects);
         let shown = found
             .iter()
             .map(|(name, it)| format!("{name} {} {} {}", it.service, it.shared, it.with.join(",")));
-        assert_eq!(Vec::from_iter(shown), ["blog proxy front web", "wiki blog /blog/public blog"]);
+        assert_eq!(
+            Vec::from_iter(shown),
+            ["blog proxy front web", "tunnel dns container:dns dns", "wiki blog /blog/public blog"]
+        );
         found.into_iter().for_each(|(name, tie)| state.services.get_mut(&name).unwrap().with = tie.with);
         assert_eq!(missing(&state, &projects), BTreeMap::new());
     }

@@ -154,6 +154,26 @@ impl Model {
         self.mounts().filter(|it| !it.is_written).filter_map(|it| it.source).chain(files)
     }
 
+    /// The first container of each service, as another project names it: `container:NAME`.
+    pub fn containers(&self) -> BTreeSet<String> {
+        let separator = if self.is_of_version_1() { '_' } else { '-' };
+        let name = |(service, entry): (&String, &Value)| match entry["container_name"].as_str() {
+            Some(name) => format!("container:{name}"),
+            None => format!("container:{}{separator}{service}{separator}1", self.name),
+        };
+        self.services().map(name).collect()
+    }
+
+    /// The containers whose network, processes or volumes the project uses, as `container:NAME`.
+    pub fn joined_containers(&self) -> BTreeSet<String> {
+        let values = self
+            .services()
+            .flat_map(|(_, it)| ["network_mode", "pid", "ipc", "volumes_from"].map(|key| &it[key]));
+        let names =
+            values.flat_map(list).filter_map(|it| it.as_str()?.strip_prefix("container:")?.split(':').next());
+        names.map(|name| format!("container:{name}")).collect()
+    }
+
     /// An entry of the project's `volumes:`.
     pub fn volume(&self, name: &str) -> &Value {
         &self.document["volumes"][name]

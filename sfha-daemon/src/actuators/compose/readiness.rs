@@ -167,7 +167,15 @@ impl Watcher {
             found.local_data.insert(name.to_owned(), left);
         }
         let networks = project.networks().into_iter().filter(|it| it.is_bridge()).map(|it| it.name).collect();
-        needs.insert(name.to_owned(), Needs { paths: project.paths(model, info, &stores).await?, networks });
+        needs.insert(
+            name.to_owned(),
+            Needs {
+                paths: project.paths(model, info, &stores).await?,
+                networks,
+                containers: model.containers(),
+                joined: model.joined_containers(),
+            },
+        );
         Candidate { project, model, info, stores: &stores, replicated, excluded, follows, wanted }
             .lack()
             .await

@@ -134,12 +134,15 @@ pub fn single_point(point: &SinglePoint) -> String {
 }
 
 pub fn missing_tie(name: &str, tie: &MissingTie) -> String {
-    let (kind, other) =
-        (if tie.shared.starts_with('/') { "folder" } else { "network" }, tie.service.as_str());
+    let kind = match &tie.shared {
+        path if path.starts_with('/') => "folder",
+        name if name.starts_with("container:") => "container",
+        _ => "network",
+    };
     t!(
         "concern-missing-tie",
         name = name,
-        other = other,
+        other = tie.service.as_str(),
         kind = kind,
         shared = visible(&tie.shared),
         with = tie.with.join(",")
