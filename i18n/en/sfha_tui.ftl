@@ -1486,7 +1486,7 @@ not-ready-remedy = { $reason ->
         [no-network] sfha creates it once the project runs. If it stays missing, free its subnet on that node, and stop the containers that use a network of that name.
         [no-volume] Create it there, with the same options: docker volume create { $name }
         [no-path] Copy it to that node. An arrow stands for a symbolic link: create it with ln -s.
-        [other-docker-root] Give Docker the same data-root on all nodes.
+        [other-docker-root] Docker has another data-root there, with other files in a volume of that name. Move these files away.
         [name-taken] Set another COMPOSE_PROJECT_NAME in the .env file of one of them.
         [local-data] Replicate that data (--replicate, or “replicas.folders”), or put it on shared storage. If each node is meant to have its own, use --exclude or --local-data with sfha service set.
         [not-in-sync] If it does not catch up, see its log there.

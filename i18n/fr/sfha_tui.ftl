@@ -1499,7 +1499,7 @@ not-ready-remedy = { $reason ->
         [no-network] sfha le crée dès que le projet tourne. S’il manque toujours, libérez son sous-réseau sur ce nœud, et arrêtez les conteneurs qui utilisent un réseau de ce nom.
         [no-volume] Créez-le sur ce nœud, avec les mêmes options : docker volume create { $name }
         [no-path] Copiez-le sur ce nœud. Une flèche désigne un lien symbolique : créez-le avec ln -s.
-        [other-docker-root] Donnez à Docker le même data-root sur tous les nœuds.
+        [other-docker-root] Docker y a un autre data-root, avec d’autres fichiers dans un volume du même nom. Déplacez ces fichiers.
         [name-taken] Donnez un autre COMPOSE_PROJECT_NAME dans le fichier .env de l’un des deux.
         [local-data] Répliquez ces données (--replicate, ou replicas.folders), ou placez-les sur un stockage partagé. Si chaque nœud doit avoir les siennes, passez --exclude ou --local-data à sfha service set.
         [not-in-sync] Si le retard persiste, consultez son journal sur ce nœud.

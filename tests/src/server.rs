@@ -1,15 +1,15 @@
 //! The reference server: seven Compose projects on the first of two servers, and a witness without Docker.
 //!
-//! On Debian 13, the second server has Docker's other image store.
+//! The nodes run Debian 13. The second server has Docker's other image store, and another `data-root`.
 
 use std::process::Command;
+use std::{env, fs};
 
 use anyhow::{Context as _, Result, ensure};
 use serde_json::json;
 
-use crate::application::install_docker;
 use crate::cluster::{Cluster, MAX_WAIT, target_folder};
-use crate::lab::{Debian, LabOptions, Node, PLAIN_FOLDER, wait_until};
+use crate::lab::{LabOptions, Node, PLAIN_FOLDER, debian_13_with_services, wait_until};
 use crate::pages::root;
 
 /// In an order in which plain Compose can start them.
@@ -25,18 +25,28 @@ pub struct Server {
 }
 
 impl Server {
-    /// The nodes of the `options` must be of that release.
-    pub fn new(options: LabOptions, debian: Debian) -> Result<Self> {
+    /// With the seven projects.
+    pub fn new(label: &str) -> Result<Self> {
+        Self::running(label, include_str!("../applications/server/install.sh"))
+    }
+
+    /// With what a script starts from the image `base`.
+    pub fn running(label: &str, script: &str) -> Result<Self> {
+        let system = match env::var_os("SFHA_SERVER_SYSTEM") {
+            Some(root) => root.into(),
+            None => debian_13_with_services(&target_folder().canonicalize()?.join("tmp"))?,
+        };
+        let options = LabOptions::unique(label).of_system(system);
         let server = Self { cluster: Cluster::fresh(options.with_volatile_disks())? };
         let cluster = &server.cluster;
-        cluster.lab().nodes()[..2].iter().try_for_each(|node| prepare(node, debian))?;
+        cluster.lab().nodes()[..2].iter().try_for_each(prepare)?;
         let packed = Command::new("sh")
             .arg(root().join("tests/applications/server/image.sh"))
             .arg(cluster.node(0).disk().join("root/image.tar"))
             .arg(target_folder().canonicalize()?.join("node-packages/redis-server"))
             .status()?;
         ensure!(packed.success(), "cannot pack the image");
-        server.run(0, include_str!("../applications/server/install.sh"))?;
+        server.run(0, &format!("docker import /root/image.tar base\n{script}"))?;
         cluster.join(1, &cluster.init(0)?.token)?;
         server.run(2, &format!("sfha join --witness {}", cluster.token(0)?.token))?;
         cluster.lab().nodes().iter().try_for_each(Node::sync_disk)?;
@@ -97,13 +107,14 @@ impl Server {
     }
 }
 
-fn prepare(node: &Node, debian: Debian) -> Result<()> {
+fn prepare(node: &Node) -> Result<()> {
     node.write_file("/etc/systemd/system/job.timer", "[Timer]\nOnCalendar=daily\n")?;
     node.write_file("/etc/systemd/system/job.service", "[Service]\nType=oneshot\nExecStart=true\n")?;
-    if debian == Debian::Bookworm {
-        return install_docker(node);
+    if let Some(program) = env::var_os("SFHA_OTHER_COMPOSE").filter(|_| node.index() == 1) {
+        fs::copy(program, node.disk().join("root/compose"))?;
+        node.sh("install -D /root/compose /usr/local/lib/docker/cli-plugins/docker-compose")?;
     }
-    let settings = json!({"data-root": format!("{PLAIN_FOLDER}/docker"), "features": {"containerd-snapshotter": node.index() == 1}});
+    let settings = json!({"data-root": format!("{PLAIN_FOLDER}/docker{}", node.index()), "features": {"containerd-snapshotter": node.index() == 1}});
     node.write_file("/etc/docker/daemon.json", &settings.to_string())?;
     node.write_file(
         "/etc/containerd/config.toml",

@@ -34,6 +34,7 @@ use crate::storage::files;
 
 mod approval;
 mod data;
+mod docker_root;
 mod inputs;
 mod leftovers;
 mod model;

@@ -1,7 +1,6 @@
 #!/bin/sh
 # The reference server: seven projects that share two networks and a folder, a timer and a cron job.
 set -eu
-docker import /root/image.tar base
 docker network create front
 mkdir -p /data/media /mnt/films /etc/cron.d
 # It stands for a disk of its own.

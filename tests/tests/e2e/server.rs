@@ -2,10 +2,8 @@
 
 use sfha_proto::protect::{LeftKind, ProtectPlan};
 use sfha_tests::cluster::MAX_WAIT;
-use sfha_tests::lab::{Debian, wait_until};
+use sfha_tests::lab::{PLAIN_FOLDER, wait_until};
 use sfha_tests::server::{ADDRESS, PROJECTS, Server};
-
-use crate::common::lab_of;
 
 pub struct Scene {
     pub server: Server,
@@ -16,9 +14,7 @@ pub struct Scene {
 
 impl Scene {
     pub fn new(label: &str) -> Self {
-        // The busybox of Debian 12 has no DNS server.
-        let debian = Debian::Trixie;
-        let server = Server::new(lab_of(debian, label), debian).unwrap();
+        let server = Server::new(label).unwrap();
         let mut scene = Self { server, holder: 0, notes: String::new(), version: 1 };
         wait_until("the proxy", MAX_WAIT, || scene.server.get("10.77.0.1", "wiki") == "wiki").unwrap();
         scene.write("10.77.0.1", "before.");
@@ -131,7 +127,7 @@ impl Scene {
     fn survives_a_prune(&mut self) {
         self.run_on(
             self.standby(),
-            "docker system prune --all --force; docker network create backend || true",
+            "docker system prune --all --force; docker volume prune --all --force; docker network create backend || true",
         );
         self.wait_for(
             self.standby(),
@@ -161,7 +157,11 @@ impl Scene {
     fn survives_a_replaced_server(&mut self) {
         let (cluster, new) = (&self.server.cluster, self.standby());
         self.run_on(new, "sfha leave --yes; systemctl stop sfha; sfhad hand-back");
-        self.run_on(new, "docker system prune --all --force; docker volume rm $(docker volume ls --quiet)");
+        self.run_on(
+            new,
+            &format!("docker system prune --all --force; rm -r {PLAIN_FOLDER}/docker?/volumes/*/"),
+        );
+        self.run_on(new, "systemctl restart docker");
         self.run_on(new, "rm -r /srv/* /data /var/lib/sfha-volumes");
         cluster.join(new, &cluster.token(self.holder).unwrap().token).unwrap();
         self.survives_a_power_cut();

@@ -12,7 +12,7 @@ use sfha_proto::Failure;
 
 use super::model::Model;
 use super::mounts::{self, Mount, Storage, is_inside, list, storage_of};
-use super::{Project, local_image};
+use super::{Project, docker_root, local_image};
 use crate::io::docker::{self, Container, Info};
 
 /// No folder is replicated that has one of these in it: they belong to the node.
@@ -174,11 +174,16 @@ pub async fn stores(model: &Model, info: &Info, replicated: &[String]) -> io::Re
             all.push(Store { kind: Kind::Anonymous { service: service.clone(), target, name }, path });
         }
     }
+    let links = docker_root::missing_links(model, info, replicated).await?;
     let resolve = move || {
         let table = mounts::table();
+        let real = |path: String| {
+            let link = links.iter().find(|it| it.own == path && it.has_room());
+            mounts::resolved(link.map_or(&path, |it| &it.replicated))
+        };
         let local = |Store { kind, path }| match kind {
             Kind::Bind { .. } => Some(Store { path: Some(mounts::local_path(&path?, &table)?), kind }),
-            _ => Some(Store { path: path.as_deref().map(mounts::resolved), kind }),
+            _ => Some(Store { path: path.map(real), kind }),
         };
         all.into_iter().filter_map(local).collect()
     };
@@ -211,7 +216,7 @@ fn key_of_anonymous(service: &str, target: &str) -> String {
 }
 
 /// The service and the path of the anonymous volume that a folder replaces: the reverse of [`key_of_anonymous`].
-fn anonymous_in<'a>(model: &'a Model, folder: &str) -> Option<(&'a String, String)> {
+pub fn anonymous_in<'a>(model: &'a Model, folder: &str) -> Option<(&'a String, String)> {
     let name = folder.strip_suffix("/_data")?.rsplit('/').next()?;
     let target_for = |service: &str| {
         let escaped =
@@ -279,6 +284,9 @@ pub async fn adopt_volumes(model: &mut Model, info: &Info, replicated: &[String]
     };
     if let Some(folder) = misplaced(&stores, replicated).or_else(|| replicated.iter().find(is_unmounted)) {
         return Err(io::Error::other(format!("{folder} is not mounted on Docker's volume")));
+    }
+    for link in docker_root::missing_links(model, info, replicated).await? {
+        link.create().map_err(|error| io::Error::other(format!("{}: {error}", link.own)))?;
     }
     let containers = docker::containers_of_name(model.name()).await?;
     for Store { kind, path } in stores {

@@ -9,7 +9,7 @@ use super::data::{self, Store};
 use super::model::Model;
 use super::mounts::{self, is_inside};
 use super::namesakes::Namesakes;
-use super::{Project, Version, has_room_for, local_image};
+use super::{Project, Version, docker_root, has_room_for, local_image};
 use crate::io::docker::{self, Info};
 
 /// A reason, and what it is about.
@@ -40,8 +40,8 @@ impl Candidate<'_> {
             Some(found)
         } else if let Namesakes::Clash(other) = self.project.namesakes(self.model).await? {
             Some((Obstacle::NameTaken, other))
-        } else if let Some(folder) = data::misplaced(self.stores, self.replicated) {
-            Some((Obstacle::OtherDockerRoot, folder.clone()))
+        } else if let Some(folder) = self.misplaced().await? {
+            Some((Obstacle::OtherDockerRoot, folder))
         } else if let Some(name) = network {
             Some((Obstacle::NoNetwork, name))
         } else if let Some(found) = self.external_volume().await? {
@@ -73,10 +73,18 @@ impl Candidate<'_> {
         Ok(None)
     }
 
+    /// A replicated folder that Docker cannot be made to use.
+    async fn misplaced(&self) -> io::Result<Option<String>> {
+        let links = docker_root::missing_links(self.model, self.info, self.replicated).await?;
+        let blocked = tokio::task::spawn_blocking(|| links.into_iter().find(|it| !it.has_room())).await?;
+        Ok(blocked.map(|it| it.replicated).or_else(|| data::misplaced(self.stores, self.replicated).cloned()))
+    }
+
     async fn external_volume(&self) -> io::Result<Option<(Obstacle, String)>> {
         for (key, volume) in self.model.section("volumes") {
             let name = self.model.volume_name(key);
-            let is_replicated = is_inside(&self.info.folder_of_volume(&name), self.replicated);
+            let is_replicated = is_inside(&self.info.folder_of_volume(&name), self.replicated)
+                || self.replicated.iter().any(|it| it.ends_with(&format!("/volumes/{name}/_data")));
             if volume["external"] == true && !is_replicated && docker::volume(&name).await?.is_none() {
                 return Ok(Some((Obstacle::NoVolume, name)));
             }
