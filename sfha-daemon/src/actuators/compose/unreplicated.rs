@@ -8,16 +8,25 @@ use std::io::ErrorKind;
 use std::path::Path;
 
 use anyhow::{Result, bail};
+use serde::{Deserialize, Serialize};
 use sfha_drivers::volume::is_data_elsewhere;
 use sfha_proto::status::ProjectFailure;
 
 use super::data::is_of_node;
 use crate::storage::files;
 
+/// The host on which a path was used last.
+#[derive(PartialEq, Serialize, Deserialize)]
+#[serde(untagged)]
+enum Claim {
+    Folder(String),
+    Link { link_on: String },
+}
+
 /// Notes that the project runs with the `folders` of this host. It fails if this host has nothing in a folder that another
 /// one has used, unless each node is meant to have its own `local_data`.
 ///
-/// The `links` lead into the volume on this host. A host that lacks one would have an empty folder in its place.
+/// The `links` lead into the volume on this host. A host that lacks one would have an empty folder in its place, which `local_data` does not excuse.
 pub fn claim<'a>(
     file: &Path,
     folders: &[String],
@@ -25,18 +34,20 @@ pub fn claim<'a>(
     host: &str,
     local_data: bool,
 ) -> Result<()> {
-    let noted: BTreeMap<String, String> = match fs::read(file) {
+    let noted: BTreeMap<String, Claim> = match fs::read(file) {
         Err(error) if error.kind() == ErrorKind::NotFound => BTreeMap::new(),
         read => serde_json::from_slice(&read?)?,
     };
-    let folders = folders.iter().filter(|it| it.starts_with('/') && !is_of_node(it) && !local_data);
-    let mut claimed = BTreeMap::from_iter(folders.map(|folder| (folder.clone(), host.to_owned())));
-    for (folder, other) in &noted {
+    let is_meant = |folder: &String| local_data && !matches!(noted.get(folder), Some(Claim::Link { .. }));
+    let folders = folders.iter().filter(|it| it.starts_with('/') && !is_of_node(it) && !is_meant(it));
+    let mut claimed =
+        BTreeMap::from_iter(folders.map(|folder| (folder.clone(), Claim::Folder(host.to_owned()))));
+    for (folder, Claim::Folder(other) | Claim::Link { link_on: other }) in &noted {
         if claimed.contains_key(folder) && is_data_elsewhere(other, host, || has_nothing(folder)) {
             bail!("{folder}: {}: {other}", ProjectFailure::DataElsewhere);
         }
     }
-    claimed.extend(links.into_iter().map(|link| (link.clone(), host.to_owned())));
+    claimed.extend(links.into_iter().map(|link| (link.clone(), Claim::Link { link_on: host.to_owned() })));
     // A full volume must not keep the project from starting.
     if claimed != noted
         && let Err(failure) = files::write_atomic(file, &serde_json::to_vec(&claimed)?, 0o600)
@@ -74,7 +85,9 @@ mod tests {
         let root = tempfile::tempdir().unwrap();
         let (file, link) = (root.path().join("hosts"), [root.path().join("data").display().to_string()]);
         claim(&file, &[], &link, "a", false).unwrap();
-        assert!(claim(&file, &link, [], "b", false).is_err());
+        for local_data in [false, true] {
+            assert!(claim(&file, &link, [], "b", local_data).is_err());
+        }
         claim(&file, &[], &link, "b", false).unwrap();
     }
 }
