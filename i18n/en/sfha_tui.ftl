@@ -1486,6 +1486,7 @@ not-ready-remedy = { $reason ->
         [no-network] sfha creates it once the project runs. If it stays missing, free its subnet on that node, and stop the containers that use a network of that name.
         [no-volume] Create it there, with the same options: docker volume create { $name }
         [no-path] Copy it to that node. An arrow stands for a symbolic link: create it with ln -s.
+        [no-address] Remove that address from “ports” in the Compose file, and restart the service.
         [other-docker-root] Docker has another data-root there, with other files in a volume of that name. Move these files away.
         [name-taken] Set another COMPOSE_PROJECT_NAME in the .env file of one of them.
         [local-data] Replicate that data (--replicate, or “replicas.folders”), or put it on shared storage. If each node is meant to have its own, use --exclude or --local-data with sfha service set.
@@ -1533,6 +1534,7 @@ lacks-room = no room for image { $name }
 lacks-network = Docker network { $name } missing
 lacks-volume = Docker volume { $name } missing
 lacks-path = { $name } missing
+lacks-address = a port is published on { $name }, which is not its address
 lacks-other-docker-root = Docker does not use { $name }
 lacks-name = the project in { $name } has the same name
 lacks-data = a takeover would leave behind { $name }

@@ -1499,6 +1499,7 @@ not-ready-remedy = { $reason ->
         [no-network] sfha le crée dès que le projet tourne. S’il manque toujours, libérez son sous-réseau sur ce nœud, et arrêtez les conteneurs qui utilisent un réseau de ce nom.
         [no-volume] Créez-le sur ce nœud, avec les mêmes options : docker volume create { $name }
         [no-path] Copiez-le sur ce nœud. Une flèche désigne un lien symbolique : créez-le avec ln -s.
+        [no-address] Retirez cette adresse de « ports » dans le fichier Compose, puis redémarrez le service.
         [other-docker-root] Docker y a un autre data-root, avec d’autres fichiers dans un volume du même nom. Déplacez ces fichiers.
         [name-taken] Donnez un autre COMPOSE_PROJECT_NAME dans le fichier .env de l’un des deux.
         [local-data] Répliquez ces données (--replicate, ou replicas.folders), ou placez-les sur un stockage partagé. Si chaque nœud doit avoir les siennes, passez --exclude ou --local-data à sfha service set.
@@ -1546,6 +1547,7 @@ lacks-room = pas de place pour l’image { $name }
 lacks-network = réseau Docker { $name } absent
 lacks-volume = volume Docker { $name } absent
 lacks-path = { $name } absent
+lacks-address = un port est publié sur { $name }, qui n’est pas son adresse
 lacks-other-docker-root = Docker n’utilise pas { $name }
 lacks-name = le projet de { $name } porte le même nom
 lacks-data = une reprise se ferait sans { $name }

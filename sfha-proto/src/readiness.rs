@@ -69,6 +69,8 @@ codes! {
         NoVolume = "no-volume",
         /// A file or folder that the project reads is missing.
         NoPath = "no-path",
+        /// The project publishes a port on that address, which is neither the node's nor a VIP.
+        NoAddress = "no-address",
         /// Its Docker would not find a volume in that replicated folder.
         OtherDockerRoot = "other-docker-root",
         /// The project in another folder has the same name, and Compose would replace its containers.

@@ -1,6 +1,7 @@
 //! A project as Compose reads it, and the commands of Compose. It may hold secrets, and is never logged.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
@@ -152,6 +153,14 @@ impl Model {
         let files =
             self.section("secrets").chain(self.section("configs")).filter_map(|(_, it)| it["file"].as_str());
         self.mounts().filter(|it| !it.is_written).filter_map(|it| it.source).chain(files)
+    }
+
+    /// The addresses of the host that its `ports` name. Version 1 keeps the short form.
+    pub fn published_addresses(&self) -> impl Iterator<Item = IpAddr> {
+        self.services().flat_map(|(_, it)| list(&it["ports"])).filter_map(|port| {
+            let address = port["host_ip"].as_str().or_else(|| port.as_str()?.rsplitn(3, ':').nth(2))?;
+            address.trim_matches(['[', ']']).parse().ok()
+        })
     }
 
     /// The first container of each service, as another project names it: `container:NAME`.
@@ -335,6 +344,16 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn the_address_of_a_port_is_read_in_both_forms() {
+        let ports = serde_json::json!(["80:80", "10.0.0.1::53/udp", "[fd00::1]:1:1", {"host_ip": "10.0.0.2"}, {"target": 1}]);
+        let model = Model::of(serde_json::json!({"services": {"a": {"ports": ports}, "b": {}}}));
+        assert_eq!(
+            Vec::from_iter(model.published_addresses().map(|it| it.to_string())),
+            ["10.0.0.1", "fd00::1", "10.0.0.2"]
+        );
+    }
 
     #[test]
     fn a_project_is_named_after_its_folder_unless_its_variables_name_it() {

@@ -1,6 +1,7 @@
 //! What keeps this node from starting a project as its holder runs it.
 
 use std::io;
+use std::net::{IpAddr, UdpSocket};
 use std::path::Path;
 
 use sfha_proto::readiness::Obstacle;
@@ -23,6 +24,7 @@ pub struct Candidate<'a> {
     pub stores: &'a [Store],
     pub replicated: &'a [String],
     pub excluded: &'a [String],
+    pub vips: Vec<IpAddr>,
     /// Its Compose files and its images come from the holder.
     pub follows: bool,
     /// What another node runs, or ran last.
@@ -50,6 +52,8 @@ impl Candidate<'_> {
             Some(found)
         } else if let Some(path) = self.missing_path().await? {
             Some((Obstacle::NoPath, path))
+        } else if let Some(address) = self.foreign_address() {
+            Some((Obstacle::NoAddress, address.to_string()))
         } else {
             let differs = !self.follows && self.wanted.is_some_and(|it| !it.has_files_of(self.model));
             differs.then(|| (Obstacle::OtherProject, self.project.folder.clone()))
@@ -78,6 +82,13 @@ impl Candidate<'_> {
         let links = docker_root::missing_links(self.model, self.info, self.replicated).await?;
         let blocked = tokio::task::spawn_blocking(|| links.into_iter().find(|it| !it.has_room())).await?;
         Ok(blocked.map(|it| it.replicated).or_else(|| data::misplaced(self.stores, self.replicated).cloned()))
+    }
+
+    fn foreign_address(&self) -> Option<IpAddr> {
+        let is_foreign = |it: IpAddr| {
+            UdpSocket::bind((it, 0)).is_err_and(|it| it.kind() == io::ErrorKind::AddrNotAvailable)
+        };
+        self.model.published_addresses().find(|it| !self.vips.contains(it) && is_foreign(*it))
     }
 
     async fn external_volume(&self) -> io::Result<Option<(Obstacle, String)>> {

@@ -8,7 +8,6 @@ use std::time::Duration;
 use sfha_core::ClusterState;
 use sfha_core::agreement::ties::{self, Needs};
 use sfha_core::config::resources::Service;
-use sfha_core::state::sharing::Files;
 use sfha_proto::readiness::{MissingTie, Obstacle};
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -79,9 +78,7 @@ pub async fn watch_projects(
             let Some(project) = Project::of(&service.unit) else { continue };
             let mut watcher =
                 earlier.remove(&service.unit).unwrap_or(Watcher { project, read: None, info: None });
-            let lack = watcher
-                .look(name, service, &state.files_of(name), versions.get(name), &mut found, &mut needs)
-                .await;
+            let lack = watcher.look(name, service, &state, versions.get(name), &mut found, &mut needs).await;
             found.lacks.extend(lack.unwrap_or(Some((Obstacle::NoDocker, None))).map(|it| (name.clone(), it)));
             watchers.insert(service.unit.clone(), watcher);
         }
@@ -127,14 +124,14 @@ impl Watcher {
         &mut self,
         name: &str,
         service: &Service,
-        files: &Files,
+        state: &ClusterState,
         wanted: Option<&Version>,
         found: &mut Findings,
         needs: &mut BTreeMap<String, Needs>,
     ) -> io::Result<Option<Lack>> {
         docker::ping().await.inspect_err(|_| self.info = None)?;
         self.refresh().await;
-        let project = &self.project;
+        let (project, files) = (&self.project, state.files_of(name));
         if let Some(version) = wanted.filter(|it| it.networks != project.networks()) {
             project.note(Note::Networks, &version.networks);
         }
@@ -176,7 +173,8 @@ impl Watcher {
                 joined: model.joined_containers(),
             },
         );
-        Candidate { project, model, info, stores: &stores, replicated, excluded, follows, wanted }
+        let vips = state.vips.values().map(|it| it.address.addr()).collect();
+        Candidate { project, model, info, stores: &stores, replicated, excluded, vips, follows, wanted }
             .lack()
             .await
     }

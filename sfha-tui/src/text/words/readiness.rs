@@ -41,6 +41,7 @@ pub fn why(reason: &Obstacle, name: Option<&str>) -> String {
         Obstacle::NoNetwork => t!("lacks-network", name = visible(subject)),
         Obstacle::NoVolume => t!("lacks-volume", name = visible(subject)),
         Obstacle::NoPath => t!("lacks-path", name = visible(subject)),
+        Obstacle::NoAddress => t!("lacks-address", name = visible(subject)),
         Obstacle::OtherDockerRoot => t!("lacks-other-docker-root", name = visible(subject)),
         Obstacle::NameTaken => t!("lacks-name", name = subject),
         Obstacle::LocalData => t!("lacks-data", name = visible(subject)),
