@@ -165,7 +165,7 @@ concern-maintenance = Maintenance: failovers, starts and stops are suspended.
 concern-maintenance-until = Maintenance (ends { $at }): failovers, starts and stops are suspended.
 concern-maintained = In maintenance, without failover: { $names }.
 concern-missing-tie = { $kind ->
-        [container] { $name } needs { $shared }, and does not start and stop with { $other }.
+        [container] { $name } needs the container { $shared }, and does not start and stop with { $other }.
         [folder] { $name } uses { $shared }, which only follows { $other }.
        *[network] { $name } and { $other } share the Docker network { $shared }, and a move would separate them.
     } To keep them together: sfha service set { $name } --with { $with }

@@ -167,7 +167,7 @@ concern-maintenance = Maintenance : bascules, démarrages et arrêts suspendus.
 concern-maintenance-until = Maintenance (fin : { $at }) : bascules, démarrages et arrêts suspendus.
 concern-maintained = En maintenance, sans bascule : { $names }.
 concern-missing-tie = { $kind ->
-        [container] { $name } a besoin de { $shared }, mais ne démarre ni ne s’arrête avec { $other }.
+        [container] { $name } a besoin du conteneur { $shared }, mais ne démarre ni ne s’arrête avec { $other }.
         [folder] { $name } utilise { $shared }, qui ne suit que { $other }.
        *[network] { $name } et { $other } partagent le réseau Docker { $shared }, et une bascule les séparerait.
     } Pour les garder ensemble : sfha service set { $name } --with { $with }

@@ -21,10 +21,20 @@ pub struct NotReady {
 pub struct MissingTie {
     /// The other service.
     pub service: String,
-    /// The path of a folder, the name of a Docker network, or `container:NAME`.
+    pub kind: SharedKind,
+    /// Its path or its name.
     pub shared: String,
     /// The value of `with` that keeps them together.
     pub with: Vec<String>,
+}
+
+codes! {
+    /// What two projects share.
+    SharedKind {
+        Folder = "folder",
+        Network = "network",
+        Container = "container",
+    }
 }
 
 codes! {

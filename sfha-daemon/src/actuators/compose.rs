@@ -8,6 +8,7 @@
 //! Docker is needed to start a project, but not to end it: a stop is proven by the slice being empty. Between two runs
 //! the slice is frozen, because a Docker that hung could still carry out a start.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::io;
 use std::os::unix::fs::MetadataExt as _;
@@ -143,6 +144,11 @@ impl Project {
             _ => path.starts_with("/dev/").then(|| (LeftKind::Device, path.to_owned())),
         };
         devices.chain(model.mounts().filter_map(|it| it.source)).filter_map(classify).collect()
+    }
+
+    /// Whether one of these containers is its own.
+    pub async fn has_any_of(&self, containers: &BTreeSet<String>) -> bool {
+        !containers.is_empty() && self.model().await.is_ok_and(|it| !it.containers().is_disjoint(containers))
     }
 
     /// Compose only reads the project again if it may have changed.

@@ -21,6 +21,7 @@ use sfha_proto::{ErrorCode, Failure};
 
 use self::projects::Chosen;
 use super::{inspect_requests, new_service, operations, volume_requests};
+use crate::actuators::compose::Project;
 use crate::inspect::find::names;
 use crate::io::systemd::Systemd;
 use crate::lifecycle::runtime::Runtime;
@@ -117,7 +118,16 @@ impl Planner<'_> {
         let mut excluded = self.params.exclude.clone();
         let mounted = paths.written.iter().chain(&paths.read).chain(&chosen.data.of_node);
         excluded.retain(|folder| mounted.clone().any(|it| is_inside(it, std::slice::from_ref(folder))));
+        let mut with = Vec::new();
+        for (other, service) in &self.next.services {
+            if let Some(project) = Project::of(&service.unit)
+                && project.has_any_of(&chosen.data.joined).await
+            {
+                with.push(other.clone());
+            }
+        }
         let settings = ServiceSettings {
+            with: Some(with),
             critical: Some(chosen.is_entrance),
             exclude: Some(excluded.clone()),
             ..ServiceSettings::default()
@@ -142,7 +152,7 @@ impl Planner<'_> {
         folders: Vec<String>,
         mut settings: ServiceSettings,
     ) -> Result<(), Failure> {
-        settings.with = Some(self.plan.vip.iter().map(|it| it.name.clone()).collect());
+        settings.with.get_or_insert_default().splice(..0, self.plan.vip.iter().map(|it| it.name.clone()));
         settings.only =
             self.plan.vip.as_ref().and_then(|it| Some(self.next.vips.get(&it.name)?.only.clone()));
         let (project, critical) =

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use sfha_proto::readiness::MissingTie;
+use sfha_proto::readiness::{MissingTie, SharedKind};
 
 use super::placement::Constraints;
 use crate::state::ClusterState;
@@ -14,9 +14,9 @@ pub struct Needs {
     pub paths: Paths,
     /// The names of Docker's bridges.
     pub networks: BTreeSet<String>,
-    /// Its own containers, as `container:NAME`.
+    /// The names of its own containers.
     pub containers: BTreeSet<String>,
-    /// The containers whose network, processes or volumes it uses, in the same form.
+    /// The containers whose network, processes or volumes it uses.
     pub joined: BTreeSet<String>,
 }
 
@@ -38,27 +38,29 @@ pub fn missing(state: &ClusterState, projects: &BTreeMap<String, Needs>) -> BTre
             order.group_of(name).contains(other) && order.ordered_with(name).contains(other.as_str())
         };
         let joined = projects.iter().filter(|(other, _)| *other != name).filter_map(|(other, theirs)| {
-            Some((other, needs.joined.intersection(&theirs.containers).next()?))
+            Some((other, needs.joined.intersection(&theirs.containers).next()?, other, SharedKind::Container))
         });
         let needed = state
             .lenders(&needs.paths)
+            .map(|(other, path)| (other, path, other, SharedKind::Folder))
             .chain(joined)
-            .filter(|(other, _)| !is_tied(other))
-            .map(|(other, path)| (other, path, other));
+            .filter(|(other, ..)| !is_tied(other));
         let networks = projects.iter().filter(|(other, _)| weight(other) > weight(name)).filter_map(
             |(other, theirs)| {
                 Some((
                     other,
                     needs.networks.intersection(&theirs.networks).next()?,
                     vip_of(other).unwrap_or(other),
+                    SharedKind::Network,
                 ))
             },
         );
         let mut networks = Vec::from_iter(networks);
         networks.sort_by_key(|(other, ..)| std::cmp::Reverse(weight(other)));
-        let (other, shared, target) = needed.chain(networks).find(|(other, ..)| may_meet(name, other))?;
+        let (other, shared, target, kind) =
+            needed.chain(networks).find(|(other, ..)| may_meet(name, other))?;
         let with = with.iter().chain([target]).cloned().collect();
-        Some((name.clone(), MissingTie { service: other.clone(), shared: shared.clone(), with }))
+        Some((name.clone(), MissingTie { service: other.clone(), kind, shared: shared.clone(), with }))
     };
     projects.iter().filter_map(find).collect()
 }
@@ -94,19 +96,19 @@ mod tests {
                 Needs {
                     paths,
                     networks: [network.into()].into(),
-                    containers: [format!("container:{name}")].into(),
+                    containers: [format!("{name}-1")].into(),
                     joined: BTreeSet::new(),
                 },
             );
         }
-        projects.get_mut("tunnel").unwrap().joined.insert("container:dns".into());
+        projects.get_mut("tunnel").unwrap().joined.insert("dns-1".into());
         let found = missing(&state, &projects);
         let shown = found
             .iter()
             .map(|(name, it)| format!("{name} {} {} {}", it.service, it.shared, it.with.join(",")));
         assert_eq!(
             Vec::from_iter(shown),
-            ["blog proxy front web", "tunnel dns container:dns dns", "wiki blog /blog/public blog"]
+            ["blog proxy front web", "tunnel dns dns-1 dns", "wiki blog /blog/public blog"]
         );
         found.into_iter().for_each(|(name, tie)| state.services.get_mut(&name).unwrap().with = tie.with);
         assert_eq!(missing(&state, &projects), BTreeMap::new());

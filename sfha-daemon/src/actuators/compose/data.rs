@@ -41,6 +41,8 @@ pub struct Data {
     pub of_node: Vec<String>,
     /// Where the host has mounted disks and shares.
     pub mounts: Vec<String>,
+    /// The containers of other projects whose network, processes or volumes it uses.
+    pub joined: BTreeSet<String>,
 }
 
 /// Something on this node that a project writes to.
@@ -96,6 +98,7 @@ impl Project {
             origins: stores.iter().filter_map(origin).collect(),
             of_node,
             mounts: mounts::of_host(),
+            joined: &model.joined_containers() - &model.containers(),
         })
     }
 

@@ -163,24 +163,24 @@ impl Model {
         })
     }
 
-    /// The first container of each service, as another project names it: `container:NAME`.
+    /// The name of the first container of each service.
     pub fn containers(&self) -> BTreeSet<String> {
         let separator = if self.is_of_version_1() { '_' } else { '-' };
         let name = |(service, entry): (&String, &Value)| match entry["container_name"].as_str() {
-            Some(name) => format!("container:{name}"),
-            None => format!("container:{}{separator}{service}{separator}1", self.name),
+            Some(name) => name.to_owned(),
+            None => format!("{}{separator}{service}{separator}1", self.name),
         };
         self.services().map(name).collect()
     }
 
-    /// The containers whose network, processes or volumes the project uses, as `container:NAME`.
+    /// The containers whose network, processes or volumes the project uses.
     pub fn joined_containers(&self) -> BTreeSet<String> {
         let values = self
             .services()
             .flat_map(|(_, it)| ["network_mode", "pid", "ipc", "volumes_from"].map(|key| &it[key]));
         let names =
             values.flat_map(list).filter_map(|it| it.as_str()?.strip_prefix("container:")?.split(':').next());
-        names.map(|name| format!("container:{name}")).collect()
+        names.map(str::to_owned).collect()
     }
 
     /// An entry of the project's `volumes:`.

@@ -56,7 +56,8 @@ pub async fn choose(
             outcome => chosen.push(outcome?),
         }
     }
-    chosen.sort_by_key(|it| it.is_entrance);
+    // A project can only be tied to the owner of a container once that is a service.
+    chosen.sort_by_key(|it| (!it.data.joined.is_empty(), it.is_entrance));
 
     let units = candidates.iter().filter(|it| it.running && !it.unit.starts_with(compose::PREFIX));
     let left = (running.difference(&wanted).map(|it| (LeftKind::Project, (*it).to_owned())))

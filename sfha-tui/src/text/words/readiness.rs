@@ -135,16 +135,11 @@ pub fn single_point(point: &SinglePoint) -> String {
 }
 
 pub fn missing_tie(name: &str, tie: &MissingTie) -> String {
-    let kind = match &tie.shared {
-        path if path.starts_with('/') => "folder",
-        name if name.starts_with("container:") => "container",
-        _ => "network",
-    };
     t!(
         "concern-missing-tie",
         name = name,
         other = tie.service.as_str(),
-        kind = kind,
+        kind = tie.kind.as_str(),
         shared = visible(&tie.shared),
         with = tie.with.join(",")
     )
