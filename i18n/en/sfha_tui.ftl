@@ -68,7 +68,7 @@ service-stopped = stopped
 service-stopped-by-operator = kept stopped
 service-failed = failed
 service-unknown = unknown
-service-elsewhere = also running on { $names }
+service-elsewhere = running outside sfha on { $names }
 service-container = { $problem ->
         [restarting] container { $name } is restarting
        *[unhealthy] container { $name } is unhealthy
@@ -643,7 +643,7 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [protect-address] sfha finds no free address on a private network that the servers share. Add a VIP with sfha vip add, and name it with --with.
         [protect-elsewhere] the projects would go with this service, which does not run here. Start it, or move it first: sfha failover { $name } --to { $node }
         [protect-folder] a project cannot be replicated from a folder of the system, or from one that has a mount. Move the project to a folder of its own.
-        [protect-room] all volumes together need this much in /var/lib/sfha-volumes, and { $node } has less. Make room there, leave folders out with --exclude, or choose a smaller --size.
+        [protect-room] all volumes together need this much in /var/lib/sfha-volumes, and { $node } has less. Make room there, exclude folders (--exclude), or choose a smaller size (--size).
         [volume-nested] this folder, or one above it, is replicated already. To use it, give this service --with and the name of the service that replicates it.
         [volume-dropped] a folder cannot leave its volume. Remove the service, then add it again.
         [volume-size] use a size (--size) of 512M to 16T, and at least a quarter more than the data.
@@ -681,7 +681,7 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [check-name] another health check has this name. Rename or remove it first.
         [replicate-later] this service is not replicated. Remove it (its files stay), then add it with --replicate on the node that has the data.
         [volume-elsewhere] the service would start with this folder empty, although { $node } has files in it. Replicate it from { $node }, or move those files away.
-        [volume-unknown] this folder is empty, and { $node }, which may have files in it, is away. Wait until it is back, or leave it out with --only.
+        [volume-unknown] this folder is empty, and { $node }, which may have files in it, is away. Wait until it is back, or leave it out of the allowed nodes (--only).
         [volume-left-over] { $node } still has a volume from an earlier cluster. Get its files back first, there: systemctl stop sfha && sfhad hand-back && systemctl start sfha
         [volume-absent] it must be an existing folder on { $node }, from which the files are copied.
         [volume-holder] add the folder on { $node }, which has the service's data.
@@ -824,7 +824,7 @@ error-not-found = { $kind ->
     }
 error-needs-three-nodes = Replicating { $name } takes three nodes: most disks must record which copies are in sync, and a quorum device stores nothing.
     .bare = A replicated service needs three nodes: most disks must record which copies are in sync, and a quorum device stores nothing.
-    .next = Add a third node (sfha mesh token). With --only, it needs no copy.
+    .next = Add a third node (sfha mesh token). As a witness, it needs no copy.
 error-disk-restored = After the restore of { $nodes }, the missing nodes may have a newer state.
     .bare = After a restore, the missing nodes may have a newer state.
     .next = Start them. If they cannot come back: sfha failover SERVICE --to NODE --accept-loss
@@ -847,7 +847,7 @@ error-volume-failed = Volume on { $node }{ $path ->
     }: { $problem }.
     .bare = A node cannot use the volume.
     .next = Correct this on that node, then try again.{ $what ->
-        [copy] {" "}A new service can also leave that node out with --only.
+        [copy] {" "}A new service can also leave that node out of the allowed nodes (--only).
        *[other] {""}
     }
 error-project-name-taken = The project in { $path } is also named “{ $name }”: Compose would replace its containers.
@@ -1632,6 +1632,7 @@ key-up = up
 key-down = down
 key-open = details
 key-standby = standby
+key-standby-node = node to standby
 key-unstandby = return to service
 key-maintenance = maintenance
 key-page-up = ten lines up

@@ -70,7 +70,7 @@ service-stopped = arrêté
 service-stopped-by-operator = arrêt demandé
 service-failed = en échec
 service-unknown = inconnu
-service-elsewhere = actif aussi sur { $names }
+service-elsewhere = tourne hors de sfha sur { $names }
 service-container = { $problem ->
         [restarting] conteneur { $name } en cours de redémarrage
        *[unhealthy] contrôle de santé du conteneur { $name } en échec
@@ -659,7 +659,7 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [protect-address] sfha ne trouve aucune adresse libre sur un réseau privé commun aux serveurs. Ajoutez une VIP avec sfha vip add, et désignez-la avec --with.
         [protect-elsewhere] les projets seraient associés à ce service, qui ne tourne pas ici. Démarrez-le, ou basculez-le d’abord : sfha failover { $name } --to { $node }
         [protect-folder] un projet ne peut pas être répliqué depuis un dossier système, ni depuis un dossier qui contient un montage. Placez-le dans un dossier à lui.
-        [protect-room] c’est la place qu’exigent tous les volumes dans /var/lib/sfha-volumes, et { $node } en a moins. Libérez-y de la place, excluez des dossiers avec --exclude, ou réduisez --size.
+        [protect-room] c’est la place qu’exigent tous les volumes dans /var/lib/sfha-volumes, et { $node } en a moins. Libérez-y de la place, excluez des dossiers (--exclude), ou réduisez la taille (--size).
         [volume-nested] ce dossier, ou un dossier parent, est déjà répliqué. Pour l’utiliser, associez ce service (--with) à celui qui le réplique.
         [volume-dropped] un dossier ne peut pas quitter son volume. Retirez le service, puis ajoutez-le de nouveau.
         [volume-size] indiquez une taille (--size) de 512M à 16T, qui dépasse d’au moins un quart celle des données.
@@ -697,7 +697,7 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [check-name] un autre contrôle de santé porte ce nom. Renommez-le ou supprimez-le d’abord.
         [replicate-later] ce service n’est pas répliqué. Retirez-le (ses fichiers restent), puis ajoutez-le avec --replicate sur le nœud qui a les données.
         [volume-elsewhere] le service démarrerait avec ce dossier vide, alors que { $node } y a des fichiers. Répliquez-le depuis { $node }, ou déplacez ces fichiers.
-        [volume-unknown] ce dossier est vide, et { $node }, qui y a peut-être des fichiers, est absent. Attendez son retour, ou écartez-le avec --only.
+        [volume-unknown] ce dossier est vide, et { $node }, qui y a peut-être des fichiers, est absent. Attendez son retour, ou écartez-le des nœuds autorisés (--only).
         [volume-left-over] { $node } a encore un volume d’un ancien cluster. Récupérez-y d’abord ses fichiers : systemctl stop sfha && sfhad hand-back && systemctl start sfha
         [volume-absent] ce dossier doit exister sur { $node }, d’où les fichiers sont copiés.
         [volume-holder] ajoutez le dossier depuis { $node }, qui détient les données du service.
@@ -840,7 +840,7 @@ error-not-found = { $kind ->
     }
 error-needs-three-nodes = La réplication de { $name } exige trois nœuds : la majorité des disques doit enregistrer les copies à jour, et un qdevice ne stocke rien.
     .bare = Un service répliqué exige trois nœuds : la majorité des disques doit enregistrer les copies à jour, et un qdevice ne stocke rien.
-    .next = Ajoutez un troisième nœud (sfha mesh token). Avec --only, il n’a pas besoin de copie.
+    .next = Ajoutez un troisième nœud (sfha mesh token). En tant que témoin, il n’a pas besoin de copie.
 error-disk-restored = Après la restauration de { $nodes }, les nœuds absents ont peut-être un état plus récent.
     .bare = Après une restauration, les nœuds absents ont peut-être un état plus récent.
     .next = Démarrez-les. S’ils ne peuvent pas revenir : sfha failover SERVICE --to NŒUD --accept-loss
@@ -863,7 +863,7 @@ error-volume-failed = Volume sur { $node }{ $path ->
     } : { $problem }.
     .bare = Un nœud ne peut pas utiliser le volume.
     .next = Corrigez cela sur ce nœud, puis réessayez.{ $what ->
-        [copy] {" "}Un nouveau service peut aussi écarter ce nœud avec --only.
+        [copy] {" "}Un nouveau service peut aussi écarter ce nœud des nœuds autorisés (--only).
        *[other] {""}
     }
 error-project-name-taken = Le projet de { $path } s’appelle aussi « { $name } » : Compose remplacerait ses conteneurs.
@@ -1645,6 +1645,7 @@ key-up = monter
 key-down = descendre
 key-open = détails
 key-standby = veille
+key-standby-node = nœud en veille
 key-unstandby = remettre en service
 key-maintenance = maintenance
 key-page-up = dix lignes plus haut

@@ -151,13 +151,27 @@ pub const BINDINGS: &[Binding] = &[
         8,
         t!("key-cleanup")
     ),
-    bind!(SELECTIONS, [ch('s')], Msg::Begin(Kind::Standby), 4, t!("key-standby")),
+    bind!(
+        &[Overview, Mesh, Nodes, Fencing, Events, Over],
+        [ch('s')],
+        Msg::Begin(Kind::Standby),
+        4,
+        t!("key-standby")
+    ),
+    bind!(&[Resources, Service], [ch('s')], Msg::Begin(Kind::Standby), 2, t!("key-standby-node")),
     bind!(SELECTIONS, [ch('S')], Msg::Begin(Kind::Unstandby), 4, t!("key-unstandby")),
     bind!(&[Fencing], [ch('n')], Msg::Begin(Kind::Setup), 3, t!("key-setup")),
     bind!(&[Fencing], [ch('F')], Msg::Begin(Kind::Fence), 5, t!("key-fence")),
     bind!(&[Fencing], [ch('c')], Msg::Begin(Kind::Confirm), 5, t!("key-confirm-off")),
     bind!(&[Fencing], [ch('u')], Msg::Begin(Kind::Unfence), 3, t!("key-unfence")),
-    bind!(SELECTIONS, [ch('f')], Msg::Begin(Kind::Failover), 2, t!("key-failover")),
+    bind!(&[Overview, Resources, Service], [ch('f')], Msg::Begin(Kind::Failover), 7, t!("key-failover")),
+    bind!(
+        &[Mesh, Nodes, Fencing, Events, Over],
+        [ch('f')],
+        Msg::Begin(Kind::Failover),
+        2,
+        t!("key-failover")
+    ),
     bind!(LISTS, [ch('m')], Msg::Begin(Kind::Maintenance), 3, t!("key-maintenance")),
     bind!(LISTS, [ch('z')], Msg::Undo, 6, t!("key-undo")),
     bind!(&[Overview, Mesh, Resources, Nodes, Events], [ch('u')], Msg::Undo),

@@ -9,7 +9,7 @@ impl App {
         matches!(self.nav.popup, Some(Popup::Menu(_)))
     }
 
-    /// The operations that the menu offers now. A search looks in the explanations only if no title matches.
+    /// The operations that the menu offers now. A search lists those whose title matches first.
     pub fn offered(&self) -> Vec<Kind> {
         let all = || Kind::ALL.iter().copied().filter(|kind| self.offers(*kind));
         let Some(search) = self.nav.search.as_ref().filter(|_| self.shows_menu()) else {
@@ -17,12 +17,10 @@ impl App {
         };
         let words = folded(search.value());
         let is_found = |text: String| words.split_whitespace().all(|word| folded(&text).contains(word));
-        match Vec::from_iter(all().filter(|kind| is_found(kind.title(self)))) {
-            found if found.is_empty() => {
-                all().filter(|kind| is_found(kind.title(self) + " " + &kind.about(self))).collect()
-            }
-            found => found,
-        }
+        let mut found =
+            Vec::from_iter(all().filter(|kind| is_found(kind.title(self) + " " + &kind.about(self))));
+        found.sort_by_key(|kind| !is_found(kind.title(self)));
+        found
     }
 
     /// Opens it at an operation that went on in the background, or at the group of the view.
@@ -46,9 +44,8 @@ impl App {
 
     /// Each group that has operations, with its first line.
     pub fn groups(&self) -> Vec<(Group, usize)> {
-        let mut groups: Vec<_> = self.offered().into_iter().map(Kind::group).zip(0..).collect();
-        groups.dedup_by_key(|(group, _)| *group);
-        groups
+        let all = Vec::from_iter(self.offered().into_iter().map(Kind::group));
+        all.iter().copied().zip(0..).filter(|(group, line)| !all[..*line].contains(group)).collect()
     }
 
     /// After the last group comes the first.

@@ -379,7 +379,14 @@ impl App {
             Stage::Review { .. } | Stage::Failed(_) if !wizard.fields.is_empty() => {
                 // A list would hide the answers.
                 let first = wizard.fields.iter().position(|field| !field.is_list).unwrap_or(0);
-                (wizard.stage, wizard.focus, wizard.has_shown_form) = (Stage::Form, first, true);
+                let refused = match &wizard.stage {
+                    Stage::Failed(problem) => {
+                        wizard.fields.iter().position(|field| !field.is_list && field.is_refused_by(problem))
+                    }
+                    _ => None,
+                };
+                (wizard.stage, wizard.focus, wizard.has_shown_form) =
+                    (Stage::Form, refused.unwrap_or(first), true);
             }
             _ => self.leave(),
         }

@@ -62,6 +62,8 @@ pub fn lines(app: &App) -> Vec<Line<'static>> {
             Span::styled(place, theme::dim(app)),
         ]));
     }
+    // A key may have another rank in some views.
+    lines.dedup();
     lines.push(title(t!("help-marks")));
     for (tone, text) in
         [(Tone::Good, t!("help-good")), (Tone::Warn, t!("help-warn")), (Tone::Bad, t!("help-bad"))]

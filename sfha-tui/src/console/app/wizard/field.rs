@@ -153,6 +153,17 @@ impl std::fmt::Debug for Field {
 }
 
 impl Field {
+    /// Whether the daemon's error names this setting, or quotes its answer.
+    pub(super) fn is_refused_by(&self, problem: &super::Problem) -> bool {
+        let detail = |key: &str| problem.details.get(key).and_then(|it| it.as_str());
+        let is_named = matches!(
+            (self.name, detail("parameter")),
+            (Name::Size, Some("size")) | (Name::Only, Some("only")) | (Name::Folders, Some("folders"))
+        );
+        let mut answers = self.input.value().split(',').map(str::trim).filter(|it| !it.is_empty());
+        is_named || answers.any(|it| [detail("value"), detail("address")].contains(&Some(it)))
+    }
+
     pub(super) fn text(name: Name, label: String, hint: String) -> Self {
         let (input, choices, initial) = (Input::default(), Vec::new(), (String::new(), 0));
         Self { name, label, hint, input, choices, chosen: 0, optional: false, is_list: false, initial }

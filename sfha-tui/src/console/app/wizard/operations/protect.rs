@@ -42,11 +42,12 @@ pub static OPERATION: Operation = Operation {
         None => (vip_add::OPERATION.need)(wizard),
     },
     follow_up: Some(|app, wizard| {
+        if server::is_chosen(wizard) {
+            return watch::cluster(app, wizard);
+        }
         let mut lines = watch::resource(app, wizard, &wizard.text(Name::New));
         lines.extend(
-            address(app, wizard)
-                .filter(|_| !server::is_chosen(wizard))
-                .map(|address| (Tone::Plain, t!("protect-clients", address = address))),
+            address(app, wizard).map(|address| (Tone::Plain, t!("protect-clients", address = address))),
         );
         lines
     }),

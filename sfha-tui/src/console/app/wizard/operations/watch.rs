@@ -43,11 +43,20 @@ pub fn resource(app: &App, wizard: &Wizard, name: &str) -> Vec<Sentence> {
             lines.push((concern.tone, concern.text));
         }
     }
+    with_verdict(app, wizard, lines.iter().map(|(tone, _)| *tone).max(), lines)
+}
+
+/// The same for a whole server, for which only the concerns of the cluster count.
+pub fn cluster(app: &App, wizard: &Wizard) -> Vec<Sentence> {
+    let Some(status) = app.feed.cluster() else { return vec![(Tone::Warn, t!("notice-no-link"))] };
+    let lines = Vec::from_iter(assess::concerns(status).into_iter().map(|it| (it.tone, it.text)));
+    with_verdict(app, wizard, Some(lines.first().map_or(Tone::Good, |(tone, _)| *tone)), lines)
+}
+
+fn with_verdict(app: &App, wizard: &Wizard, worst: Option<Tone>, lines: Vec<Sentence>) -> Vec<Sentence> {
     // At first, the status may still be the one from before the change.
     let is_current = app.now.duration_since(wizard.ended_at).unsigned_abs() >= STATUS_DELAY;
-    // A whole server has no name, and only the concerns of the cluster count for it.
-    let tones = lines.iter().map(|(tone, _)| *tone).chain(name.is_empty().then_some(Tone::Good));
-    let verdict = match tones.max().filter(|_| is_current) {
+    let verdict = match worst.filter(|_| is_current) {
         Some(Tone::Bad) => (Tone::Bad, t!("watch-act")),
         Some(Tone::Warn) | None => (Tone::Warn, t!("watch-waiting")),
         Some(_) => (Tone::Good, t!("watch-ok")),
