@@ -5,6 +5,7 @@ pub mod fencing_setup;
 pub mod groups;
 pub mod host;
 pub mod peer_config;
+pub mod repeats;
 pub mod token;
 pub mod units;
 pub mod values;

@@ -14,6 +14,7 @@ use sfha_proto::status::{
     ClusterStatus, DiskFault, MissingVote, Phase, ResourceProblem, ServiceState, ServiceStatus, VipState,
 };
 
+use super::repeats;
 use crate::text::words::{self, Tone, urgency};
 use crate::text::{format, t};
 
@@ -54,6 +55,14 @@ pub fn concerns(status: &ClusterStatus) -> Vec<Concern> {
     next_failure(status, &mut found);
     found.sort_by_key(|concern| std::cmp::Reverse((concern.tone, concern.is_critical)));
     found
+}
+
+/// The same for a reader, with one line for what many services have in common.
+pub fn concerns_in_short(status: &ClusterStatus) -> Vec<(Tone, String)> {
+    repeats::folded(concerns(status).iter().map(|it| match &it.about {
+        About::Service(name) | About::Check(name) => (Some(name.as_str()), it.tone, it.text.clone()),
+        _ => (None, it.tone, it.text.clone()),
+    }))
 }
 
 /// What a single further failure would bring about, the worst first, and the operations that have just failed.
@@ -400,7 +409,7 @@ fn next_failure(status: &ClusterStatus, found: &mut Vec<Concern>) {
     }
     let of_resources = points.iter().filter(|point| point.cause == SinglePointCause::Resource);
     let at_risk: BTreeSet<&str> = of_resources.flat_map(|point| &point.names).map(String::as_str).collect();
-    for hindered in words::readiness::hindered(status.readiness()) {
+    for hindered in words::readiness::hindered_in_short(status.readiness()) {
         let counts = match hindered.reason {
             Obstacle::NoLink
             | Obstacle::NoGateway

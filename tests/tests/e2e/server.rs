@@ -73,6 +73,8 @@ impl Scene {
         self.server.cluster.node(lost).cut().unwrap();
         self.holder = self.standby();
         self.answers();
+        let status = self.run("sfha status");
+        assert!(status.contains("likewise for") && status.lines().count() <= 30);
         self.write(ADDRESS, "cut.");
         self.server.cluster.boot_after_power_cut(lost).unwrap();
         self.wait_all_ok();

@@ -1,13 +1,15 @@
 //! Formats the answers of the daemon.
 
+mod grouped;
+
 use jiff::Timestamp;
 use sfha_proto::mesh::{Joined, MeshStatus, TokenListed, TokenMade};
 use sfha_proto::message::{Initialised, VipsAnnounced};
 use sfha_proto::readiness::Readiness;
-use sfha_proto::status::{ClusterStatus, Detection, Latency, Phase, ServiceStatus, VipState};
+use sfha_proto::status::{ClusterStatus, Detection, Latency, Phase, VipState};
 
 use crate::cli::table::Table;
-use crate::model::{assess, groups};
+use crate::model::assess;
 use crate::text::format;
 use crate::text::paint::Paint;
 use crate::text::t;
@@ -31,8 +33,8 @@ pub fn status(status: &ClusterStatus, paint: Paint) -> String {
     let sections = [
         Some(nodes(status, paint)),
         (!status.vips.is_empty()).then(|| vips(status, paint)),
-        (!status.services.is_empty()).then(|| services_in_short(status, paint)),
-        (!status.health.is_empty()).then(|| health(status, paint)),
+        (!status.services.is_empty()).then(|| grouped::services(status, paint)),
+        (!status.health.is_empty()).then(|| grouped::health(status, paint)),
     ];
     for section in sections.into_iter().flatten() {
         text.push('\n');
@@ -47,15 +49,15 @@ pub fn unconfigured(paint: Paint) -> String {
 }
 
 fn headline(status: &ClusterStatus, paint: Paint) -> String {
-    let concerns = assess::concerns(status);
+    let concerns = assess::concerns_in_short(status);
     if concerns.is_empty() {
         let serving = status.vips.iter().filter(|vip| vip.state == VipState::Active).count();
         let well = t!("all-well", nodes = status.nodes.len(), vips = serving);
         return format!("{} {}\n", paint.mark(Tone::Good), paint.bold(&well));
     }
     let mut text = String::new();
-    for concern in concerns {
-        text.push_str(&format!("{} {}\n", paint.mark(concern.tone), paint.tone(concern.tone, &concern.text)));
+    for (tone, line) in concerns {
+        text.push_str(&format!("{} {}\n", paint.mark(tone), paint.tone(tone, &line)));
     }
     text
 }
@@ -186,34 +188,6 @@ pub fn vips(status: &ClusterStatus, paint: Paint) -> String {
     let waits = status.vips.iter().filter_map(|vip| words::waiting::vip(vip, Timestamp::now()));
     let not_ready = not_ready(status.readiness().take(status.vips.len()));
     or(table, paint, t!("no-vips")) + &warnings(waits.chain(not_ready), paint)
-}
-
-/// The services of a group share one line, as far as there is nothing to say about them.
-fn services_in_short(status: &ClusterStatus, paint: Paint) -> String {
-    let is_well = |it: &&ServiceStatus| {
-        let notes =
-            [words::standby_units(it), words::copies::lines(it, Timestamp::now()), words::service_advice(it)];
-        words::service(it, status).0 == Tone::Good
-            && it.failures == 0
-            && it.not_ready.iter().all(|it| it.reason.is_expected())
-            && notes.iter().flatten().all(|(tone, _)| *tone < Tone::Warn)
-    };
-    let (mut text, mut rest) = (String::new(), status.clone());
-    for group in groups::of(status) {
-        let members = rest.services.iter().filter(|it| group.services.contains(&it.name.as_str()));
-        let well = Vec::from_iter(members.filter(is_well).cloned());
-        let Some(node) = well.get(groups::MIN_SERVICES - 1).and_then(|it| it.holder.as_deref()) else {
-            continue;
-        };
-        let names = Vec::from_iter(well.iter().map(|it| it.name.as_str()));
-        let line =
-            t!("group-well", name = group.vip, count = names.len(), node = node, names = names.join(", "));
-        let kept = well.iter().filter(|it| !words::copies::kept(it).is_empty()).count();
-        text += &format!("{} {line}\n", paint.mark(Tone::Good));
-        text += &warnings((kept > 0).then(|| t!("group-kept", count = kept)).into_iter(), paint);
-        rest.services.retain(|it| !names.contains(&it.name.as_str()));
-    }
-    if rest.services.is_empty() { text } else { text + &services(&rest, paint) }
 }
 
 /// `sfha service list`

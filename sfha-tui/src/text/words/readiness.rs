@@ -68,6 +68,7 @@ pub fn parse(text: &str) -> (Obstacle, Option<&str>) {
 }
 
 /// One obstacle that keeps the same resources from several nodes.
+#[derive(Clone)]
 pub struct Hindered<'a> {
     pub reason: &'a Obstacle,
     name: Option<&'a str>,
@@ -124,6 +125,23 @@ pub fn hindered<'a>(resources: impl Iterator<Item = Readiness<'a>>) -> Vec<Hinde
         is_same
     });
     all
+}
+
+/// If the same nodes lack many things of one kind, such as the image of each project, only the first is named.
+pub fn hindered_in_short<'a>(resources: impl Iterator<Item = Readiness<'a>>) -> Vec<Hindered<'a>> {
+    let (all, mut short) = (hindered(resources), Vec::new());
+    for alike in all.chunk_by(|a, b| (a.reason, &a.nodes) == (b.reason, &b.nodes)) {
+        // Data that would be left behind is always named.
+        if alike.len() <= MAX_NAMES || *alike[0].reason == Obstacle::LocalData {
+            short.extend_from_slice(alike);
+        } else {
+            short.push(Hindered {
+                resources: alike.iter().flat_map(|it| it.resources.clone()).collect(),
+                ..alike[0].clone()
+            });
+        }
+    }
+    short
 }
 
 pub fn single_point(point: &SinglePoint) -> String {
