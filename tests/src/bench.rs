@@ -22,6 +22,7 @@ mod report;
 mod rest;
 mod scale;
 mod series;
+mod server;
 mod services;
 mod sfha;
 mod sites;
@@ -70,6 +71,8 @@ pub enum Part {
     Volumes,
     /// Many files on the real disk, beside rsync and an older sfha.
     LargeVolumes,
+    /// A server with many projects, beside Compose alone.
+    Server,
     /// Three sites on lines, beside keepalived, Pacemaker and Patroni.
     Sites,
     /// Up to 256 VIPs, beside keepalived.
@@ -103,6 +106,7 @@ pub fn run(plan: Plan, parts: &[Part]) -> (Report, Result<()>) {
         Part::Databases => databases::run(plan, &mut report),
         Part::Volumes => volumes::run(plan, &mut report),
         Part::LargeVolumes => large_volumes::run(plan, &mut report),
+        Part::Server => server::run(plan, &mut report),
         Part::Sites => sites::run(plan, &mut report),
         Part::ManyVips => many::run(plan, &mut report),
         Part::ManyServices => many_services::run(plan, &mut report),

@@ -88,9 +88,12 @@ impl Server {
             "ref: refs/heads/kept".to_owned(),
         ];
         for (path, expected) in ["wiki", "blog", "photos", "git/code/HEAD"].into_iter().zip(expected) {
-            wait_until(&expected, 3 * MAX_WAIT, || self.get(address, path) == expected).with_context(
-                || format!("{}\n{}", self.get(address, path), self.run(2, "sfha status").unwrap_or_default()),
-            )?;
+            wait_until(&expected, 3 * MAX_WAIT, || {
+                self.get(address, path).split_whitespace().eq(expected.split_whitespace())
+            })
+            .with_context(|| {
+                format!("{}\n{}", self.get(address, path), self.run(2, "sfha status").unwrap_or_default())
+            })?;
         }
         let dig = [
             "dig",

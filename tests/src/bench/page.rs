@@ -48,6 +48,7 @@ pub fn write_part(page: &Path, report: &Report, part: Part) -> Result<()> {
         Part::LargeVolumes => {
             ("Large volumes", &["btrfs-progs", "rsync"], super::large_volumes::table(report))
         }
+        Part::Server => ("Server", &[], super::server::tables(report)),
         Part::Sites => ("Sites", &["keepalived", "pacemaker", "patroni"], super::sites::table(report)),
         Part::ManyVips => ("Many VIPs", &["keepalived"], super::many::table(report)),
         Part::ManyServices => ("Many services", &["systemd"], super::many_services::table(report)),

@@ -155,6 +155,7 @@ impl Report {
         text.push_str(&super::databases::tables(self));
         text.push_str(&super::volumes::tables(self));
         text.push_str(&super::large_volumes::table(self));
+        text.push_str(&super::server::tables(self));
         text.extend(
             [super::sites::table, super::many::table, super::many_services::table, super::rest::table]
                 .map(|table| table(self)),
