@@ -18,6 +18,9 @@ pub const PROJECTS: [&str; 7] = ["db", "wiki", "blog", "photos", "git", "dns", "
 /// The first free address of the lab's network, which `sfha protect` proposes.
 pub const ADDRESS: &str = "10.77.0.240";
 
+/// Both servers accept a registry there without TLS.
+pub const REGISTRY: &str = "10.77.0.3:5001";
+
 /// A cluster whose first node runs the projects without sfha.
 pub struct Server {
     /// Its third node is the witness.
@@ -117,7 +120,11 @@ fn prepare(node: &Node) -> Result<()> {
         fs::copy(program, node.disk().join("root/compose"))?;
         node.sh("install -D /root/compose /usr/local/lib/docker/cli-plugins/docker-compose")?;
     }
-    let settings = json!({"data-root": format!("{PLAIN_FOLDER}/docker{}", node.index()), "features": {"containerd-snapshotter": node.index() == 1}});
+    let settings = json!({
+        "insecure-registries": [REGISTRY],
+        "data-root": format!("{PLAIN_FOLDER}/docker{}", node.index()),
+        "features": {"containerd-snapshotter": node.index() == 1},
+    });
     node.write_file("/etc/docker/daemon.json", &settings.to_string())?;
     node.write_file(
         "/etc/containerd/config.toml",

@@ -15,7 +15,7 @@ const CACHED: &str = "ca-certificates corosync nftables man-db bash-completion";
 
 /// What the package and the tests' scripts need in a node, and the services that the pages install.
 const SERVICES: &str = "ca-certificates,corosync,nftables,iproute2,procps,busybox,postgresql,redis-server,\
-                        docker.io,docker-cli,docker-compose,podman,runc,btrfs-progs";
+                        docker.io,docker-cli,docker-compose,docker-registry,podman,runc,btrfs-progs";
 
 /// A release that the package is tried on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -3,7 +3,7 @@
 use sfha_proto::protect::{LeftKind, ProtectPlan};
 use sfha_tests::cluster::MAX_WAIT;
 use sfha_tests::lab::{PLAIN_FOLDER, wait_until};
-use sfha_tests::server::{ADDRESS, PROJECTS, Server};
+use sfha_tests::server::{ADDRESS, PROJECTS, REGISTRY, Server};
 
 pub struct Scene {
     pub server: Server,
@@ -198,4 +198,39 @@ fn a_whole_server_is_protected_and_given_back_on_debian_13() {
     scene.survives_a_move_and_reboots();
     scene.survives_a_replaced_server();
     scene.give_back();
+}
+
+/// The standby pulls an image if its holder has no room to pack it.
+#[test]
+fn images_of_a_registry_and_a_joined_container_follow_on_debian_13() {
+    let server = Server::running("registry", "").unwrap();
+    let run = |node, script: &str| server.run(node, script).unwrap();
+    let registry = format!(
+        "version: 0.1\nstorage: {{filesystem: {{rootdirectory: /srv/images}}}}\nhttp: {{addr: '{REGISTRY}'}}"
+    );
+    server.cluster.node(2).write_file("/root/registry.yml", &registry).unwrap();
+    run(2, "systemd-run --unit registry docker-registry serve /root/registry.yml");
+    run(0, &format!("registry={REGISTRY}\n{}", include_str!("../../applications/server/registry.sh")));
+    run(0, "sfha protect --size 256M");
+    wait_until("a warning", 3 * MAX_WAIT, || run(2, "sfha status").contains("is published on 10.77.0.1"))
+        .unwrap();
+    run(0, "sed -i s/10.77.0.1:// /srv/vpn/compose.yaml; sfha service restart vpn; sfha status --wait 2m");
+
+    // The tag moves on in the registry, but the standby has to get the image that runs.
+    run(1, "systemctl stop docker.socket docker");
+    run(0, "sh /root/publish 2; sfha service restart app; sh /root/publish 3");
+    run(
+        0,
+        &format!(
+            "cd {PLAIN_FOLDER}; fallocate --length $(($(df -m --output=avail . | tail -1) - 200))M filler"
+        ),
+    );
+    run(1, "systemctl start docker");
+    wait_until("a pull", 3 * MAX_WAIT, || run(1, "journalctl -u sfha").contains("pulling an image")).unwrap();
+    run(0, &format!("sfha status --wait 2m; rm {PLAIN_FOLDER}/filler"));
+
+    run(2, "systemctl stop registry");
+    server.cluster.node(0).cut().unwrap();
+    let ask = format!("busybox timeout 2 busybox wget -qO- http://{ADDRESS}:8080/version || true");
+    wait_until("version 2", 3 * MAX_WAIT, || run(2, &ask).trim() == "2").unwrap();
 }
