@@ -85,6 +85,12 @@ impl Moves {
         match movement(cx, wanted, now) {
             Err(failure) => out.answer(request, Err(failure)),
             Ok(movement) => {
+                // After a round, an earlier move would be sent again, and undo this one.
+                let is_overruled =
+                    |(name, leg): (&String, &Leg)| movement.legs.get(name).is_some_and(|it| it.to != leg.to);
+                for (earlier, _) in self.0.extract_if(.., |_, it| it.legs.iter().any(is_overruled)) {
+                    out.answer(earlier, Err(ErrorCode::ConfigChanged.into()));
+                }
                 for (to, names) in movement.by_target() {
                     proposals
                         .name_author(out, Asked::Move { names: names.clone(), to: cx.state.node_name(to) });
