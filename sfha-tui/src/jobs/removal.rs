@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 use sfha_core::config::ServiceKind;
+use sfha_core::config::volume::FOLDER_UNIT;
 use sfha_proto::config::{EntryKind, Reloaded};
 use sfha_proto::message::{NameParams, method};
 use sfha_proto::operation::{OperationStatus, OperationStep};
@@ -128,7 +129,8 @@ async fn watch<T>(
 async fn finish(session: &Session, service: &ServiceStatus) -> Result<Vec<Sentence>, Problem> {
     let (params, has_volume) = (NameParams { name: service.name.clone() }, !service.folders.is_empty());
     let released = wait_released(session, &params, has_volume).await?;
-    Ok(released.into_iter().chain(has_volume.then(|| (Tone::Plain, how_to_start(service)))).collect())
+    let has_application = has_volume && !service.unit.starts_with(FOLDER_UNIT);
+    Ok(released.into_iter().chain(has_application.then(|| (Tone::Plain, how_to_start(service)))).collect())
 }
 
 /// Waits for the nodes that are here. There is no time limit while one of them copies files.
