@@ -252,6 +252,14 @@ impl Project {
         }
     }
 
+    /// Whether each running container that has a `healthcheck` has passed it.
+    pub async fn is_healthy(&self) -> bool {
+        let passes = |it: &Container| {
+            !it.state.running || matches!(it.health(), docker::Health::Healthy | docker::Health::Unchecked)
+        };
+        docker::containers(&self.folder).await.is_ok_and(|all| all.iter().all(passes))
+    }
+
     /// Why its last run has failed. It is only returned once.
     #[must_use]
     pub fn take_failure(&self) -> Option<String> {

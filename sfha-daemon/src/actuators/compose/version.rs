@@ -70,6 +70,13 @@ impl Version {
         })
     }
 
+    /// Whether two nodes have run the same files with the same images.
+    #[must_use]
+    pub fn is_same(&self, other: &Self) -> bool {
+        (self.resolved == other.resolved || (self.files.is_some() && self.files == other.files))
+            && self.images.values().all(|own| other.images.values().any(|it| it.is_same(own)))
+    }
+
     pub(super) fn has_files_of(&self, model: &Model) -> bool {
         self.files == Some(model.inputs.digest) || self.resolved == model.digest()
     }
