@@ -149,6 +149,14 @@ impl Constraints {
         all
     }
 
+    /// Whether an operator's stop explains that this resource does not run.
+    #[must_use]
+    pub fn is_stopped_on_purpose(&self, state: &ClusterState, name: &str) -> bool {
+        let is_bound = |it: &Constraint| matches!(it, Constraint::Colocation { resource, with } if resource == name && state.stopped.contains(with));
+        reachable(&self.firsts, name).iter().any(|it| state.stopped.contains(*it))
+            || state.constraints.iter().any(is_bound)
+    }
+
     /// Groups of colocated resources, the leading one first. Every resource is in one group.
     pub fn groups(&self) -> impl Iterator<Item = &Vec<String>> {
         self.areas.iter().flatten()
