@@ -30,12 +30,22 @@ pub async fn run(
     method: &'static str,
     name: &str,
     params: &impl Serialize,
-    mut watch: impl FnMut(&ClusterStatus),
+    watch: impl FnMut(&ClusterStatus),
 ) -> Result<(), Problem> {
     session.check_version(method, Feature::Operations).await?;
     let Begun { id: id @ Some(_) } = session.call(method, params, SURVEY_TIMEOUT).await? else {
         return Ok(());
     };
+    follow(session, name, id, watch).await
+}
+
+/// The same for an operation that has begun.
+pub async fn follow(
+    session: &Session,
+    name: &str,
+    id: Option<u64>,
+    mut watch: impl FnMut(&ClusterStatus),
+) -> Result<(), Problem> {
     session.progress(Tone::Dim, t!("operation-goes-on"));
     let (mut seen, mut shown) = (Instant::now(), String::new());
     while seen.elapsed() < ABSENCE_TIMEOUT {
