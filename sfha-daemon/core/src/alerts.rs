@@ -1,0 +1,12 @@
+//! When an incident begins and ends, and which of its messages are still to be sent.
+//!
+//! Alerts matter most without quorum, and with full disks, so they are not in the shared state. Each node has its own
+//! [`Book`], and merges those of the others into it before it acts. The nodes act in turn, a few seconds apart.
+
+mod book;
+mod tracker;
+mod troubles;
+
+pub use self::book::{Book, Incident, Message, Waiting};
+pub use self::tracker::{Step, Tracker, rank};
+pub use self::troubles::cause_of_move;

@@ -1,0 +1,178 @@
+//! Incidents on real cores. A service with a volume runs on node 2, and one target gets the messages.
+
+use sfha_proto::alert::Occasion;
+
+use super::volumes::application;
+use super::*;
+use crate::agreement::condition::Condition;
+use crate::alerts::{self, Book, Message, Tracker};
+
+const TARGET: &str = "ops";
+
+/// Plays the part of the daemons.
+struct Scene {
+    lab: Lab,
+    daemons: BTreeMap<NodeId, (Tracker, Book)>,
+    /// The nodes that reach the target.
+    senders: Vec<NodeId>,
+}
+
+impl Scene {
+    fn new() -> Self {
+        let mut scene =
+            Self { lab: lab(application("/srv/a")), daemons: BTreeMap::new(), senders: vec![1, 2, 3] };
+        assert_eq!(scene.run(10), "");
+        scene
+    }
+
+    /// Returns the messages that arrive meanwhile.
+    fn run(&mut self, seconds: u64) -> String {
+        let mut arrived = Vec::new();
+        for _ in 0..seconds / 2 {
+            self.lab.pass(2000);
+            for node in Vec::from_iter(self.lab.nodes.keys().copied()) {
+                arrived.extend(self.turn(node));
+            }
+        }
+        arrived.join(", ")
+    }
+
+    fn turn(&mut self, node: NodeId) -> Vec<String> {
+        let (core, now, written) =
+            (&self.lab.nodes[&node], self.lab.clock(node), self.lab.now_ms as i64 / 1000);
+        let (status, (mut tracker, mut book)) =
+            (core.status(), self.daemons.remove(&node).unwrap_or_default());
+        status
+            .nodes
+            .iter()
+            .filter(|it| it.online)
+            .filter_map(|it| self.daemons.get(&it.id))
+            .for_each(|it| book.merge(it.1.clone()));
+        tracker.observe(core.state(), &status, &book, now);
+        let message = Message {
+            node: status.node.clone(),
+            written,
+            pending: [TARGET.into()].into(),
+            ..Message::default()
+        };
+        match tracker.next(&status, &book, now) {
+            Some(alerts::Step::Begin { troubles, .. }) => book.begin(troubles, written, message),
+            Some(alerts::Step::Clear { id, troubles, .. }) => {
+                book.clear(&id, &troubles, book.incidents[&id].ends_with(&troubles).then_some(message));
+            }
+            None => {}
+        }
+        let sent = if self.senders.contains(&node) { book.waiting(TARGET, written) } else { Vec::new() };
+        sent.iter().for_each(|it| book.delivered(TARGET, it));
+        self.daemons.insert(node, (tracker, book));
+        let sign = |it: Occasion| if it == Occasion::Begin { '+' } else { '-' };
+        sent.iter()
+            .map(|it| format!("{}{:?}", sign(it.occasion), it.troubles.first().unwrap()).replace('"', ""))
+            .collect()
+    }
+
+    fn cut(&mut self, node: NodeId) {
+        self.lab.form(&Vec::from_iter((1..=3).filter(|it| *it != node)));
+        self.lab.nodes.remove(&node);
+        self.lab.on.remove(&node);
+        self.daemons.get_mut(&node).unwrap().0 = Tracker::default();
+    }
+
+    fn boot(&mut self, node: NodeId) {
+        self.lab.form(&[1, 2, 3]);
+        self.lab.start(node);
+    }
+}
+
+#[test]
+fn a_power_cut_of_any_node_gives_one_message_and_its_return_one_more() {
+    for node in 1..=3 {
+        let mut scene = Scene::new();
+        scene.cut(node);
+        assert_eq!([scene.run(24), scene.run(400)], [&format!("+Node(n{node})"), ""]);
+        scene.boot(node);
+        assert_eq!(scene.run(400), format!("-Node(n{node})"));
+    }
+}
+
+#[test]
+fn the_first_node_is_reported_although_it_is_back_before_the_message() {
+    let mut scene = Scene::new();
+    scene.cut(1);
+    assert_eq!(scene.run(10), "");
+    scene.boot(1);
+    assert_eq!(scene.run(100), "+Node(n1), -Node(n1)");
+}
+
+#[test]
+fn planned_work_sends_nothing() {
+    let mut scene = Scene::new();
+    for node in 1..=3 {
+        scene.lab.propose(1, 10 + u64::from(node), Command::SetStandby { node, standby: true });
+        assert_eq!(scene.run(20), "");
+        scene.cut(node);
+        assert_eq!(scene.run(400), "");
+        scene.boot(node);
+        assert_eq!(scene.run(20), "");
+        scene.lab.propose(1, 20 + u64::from(node), Command::SetStandby { node, standby: false });
+    }
+    scene.lab.propose(1, 30, Command::SetStopped { name: "db".into(), stopped: true });
+    assert_eq!(scene.run(400), "");
+}
+
+#[test]
+fn a_flapping_node_soon_stays_one_incident() {
+    let (mut scene, mut arrived) = (Scene::new(), String::new());
+    for _ in 0..10 {
+        scene.cut(3);
+        arrived += &scene.run(30);
+        scene.boot(3);
+        arrived += &scene.run(60);
+    }
+    assert_eq!([arrived, scene.run(100)], ["+Node(n3)-Node(n3)+Node(n3)", "-Node(n3)"]);
+}
+
+#[test]
+fn a_lasting_loss_of_protection_hides_no_later_failure_and_its_message_outlives_its_writer() {
+    let mut scene = Scene::new();
+    for node in [1, 3] {
+        let condition =
+            Condition { lacks: [("db".into(), (Obstacle::NoImage, None))].into(), ..Condition::default() };
+        scene.lab.tell(node, Event::Condition { condition: Box::new(condition) });
+    }
+    assert_eq!(scene.run(280), "");
+    scene.senders.clear();
+    scene.run(60);
+    scene.cut(1);
+    scene.senders.push(3);
+    let arrived = scene.run(30);
+    assert!(arrived.starts_with("+Unprotected(") && arrived.ends_with(", +Node(n1)"), "{arrived}");
+}
+
+#[test]
+fn a_loss_of_quorum_is_reported_unless_the_others_have_reported_that_node() {
+    for (others, expected) in [(&[1, 2][..], "+Node(n3), -Node(n3)"), (&[], "+Quorum")] {
+        let mut scene = Scene::new();
+        scene.senders.clear();
+        keep(&mut scene.lab, others);
+        scene.run(100);
+        scene.lab.form(&[1, 2, 3]);
+        scene.run(60);
+        scene.senders.push(3);
+        let arrived = scene.run(2);
+        assert!(
+            arrived.starts_with(expected) && arrived.contains("Quorum") == others.is_empty(),
+            "{arrived}"
+        );
+    }
+}
+
+#[test]
+fn a_message_that_has_waited_is_sent_by_one_node() {
+    let mut scene = Scene::new();
+    scene.senders.clear();
+    scene.cut(3);
+    scene.run(600);
+    scene.senders = vec![1, 2];
+    assert_eq!(scene.run(10), "+Node(n3)");
+}
