@@ -119,7 +119,7 @@ pub fn failure(error: reqwest::Error) -> CheckError {
 
 /// The error code of the first cause that has one. An `io::Error` does not list the error it wraps among its sources,
 /// and rustls' errors are wrapped like that.
-fn known_cause(error: &(dyn std::error::Error + 'static)) -> Option<CheckError> {
+pub fn known_cause(error: &(dyn std::error::Error + 'static)) -> Option<CheckError> {
     match error.downcast_ref::<rustls::Error>() {
         // The port does not speak TLS.
         Some(rustls::Error::InvalidMessage(_)) => return Some(CheckError::Answer),
