@@ -1,0 +1,179 @@
+//! Brings the messages of the book to their targets. Each target has its own pace, and gets its messages in order.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use sfha_config::alerts::Target;
+use sfha_core::alerts::{Waiting, rank};
+use sfha_core::refusal::not_found;
+use sfha_proto::Failure;
+use sfha_proto::alert::{AlertTested, AlertsTested, Occasion, TargetKind};
+use sfha_proto::status::{CheckError, Phase};
+use tokio::time::sleep;
+use tracing::{info, warn};
+
+use super::{Alerts, INTERVAL};
+use crate::actuators::alerts::{NotSent, send};
+use crate::clock::{self, unix_now};
+use crate::peers::api::Request;
+use crate::peers::server::REQUEST_TIMEOUT;
+
+/// The pause after a failure doubles from the first of these to the second.
+const FIRST_PAUSE: Duration = Duration::from_secs(5);
+const LONGEST_PAUSE: Duration = Duration::from_secs(60);
+
+/// Longer than one attempt. After this time, the other nodes try in turn: the writer may be dead, or without its line.
+const WRITERS_LEAD: Duration = Duration::from_secs(18);
+const TURN: Duration = Duration::from_secs(4);
+
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(60);
+
+impl Alerts {
+    pub(super) async fn deliver(&self) {
+        let mut states = self.core.watch_state();
+        loop {
+            let (settings, targets) = (self.core.state().alerts.clone(), self.targets());
+            self.change(|_| {});
+            let serve = targets.iter().map(|(name, target)| async move {
+                if target.kind() == TargetKind::Heartbeat {
+                    self.beat(name, target).await
+                } else {
+                    self.serve(name, target).await
+                }
+            });
+            tokio::select! {
+                _ = join_all(serve), if !targets.is_empty() => {}
+                changed = states.wait_for(|it| it.alerts != settings) => if changed.is_err() { return },
+            }
+        }
+    }
+
+    async fn serve(&self, name: &str, target: &Target) {
+        let waiting = || self.book.borrow().waiting(name, unix_now());
+        let mut pause = FIRST_PAUSE;
+        loop {
+            clock::pause(INTERVAL).await;
+            let Some(first) = waiting().into_iter().next() else {
+                pause = FIRST_PAUSE;
+                continue;
+            };
+            let is_first =
+                || waiting().first().is_some_and(|it| (&it.id, it.occasion) == (&first.id, first.occasion));
+            if first.message.node != self.node.config.node.name {
+                wait_while(WRITERS_LEAD + TURN * rank(&self.status()), is_first).await;
+            }
+            self.merge().await;
+            if is_first()
+                && let Err(failed) = self.send_all(name, target, waiting()).await
+            {
+                wait_while(pause.max(failed.pause), is_first).await;
+                pause = LONGEST_PAUSE.min(pause * 2);
+            }
+        }
+    }
+
+    async fn send_all(&self, name: &str, target: &Target, all: Vec<Waiting>) -> Result<(), NotSent> {
+        let mut outcome = Ok(());
+        for alert in all {
+            match send(target, &self.node.state.cluster, Some(&alert)).await {
+                Ok(()) => {
+                    info!(alert = name, incident = alert.id, occasion = ?alert.occasion, "an alert is delivered");
+                    self.change(|book| book.delivered(name, &alert));
+                }
+                Err(failed) => {
+                    warn!(alert = name, incident = alert.id, code = %failed.error, "cannot deliver an alert");
+                    outcome = Err(failed);
+                    if outcome.as_ref().is_err_and(|it| !it.is_rejected) {
+                        break;
+                    }
+                }
+            }
+        }
+        self.change(|book| book.set_error(name, outcome.as_ref().err().map(|it| it.error.clone())));
+        self.announce().await;
+        outcome
+    }
+
+    /// The first node sends it while the cluster has quorum. If that node fails to, the others try.
+    async fn beat(&self, name: &str, target: &Target) {
+        loop {
+            clock::pause(INTERVAL).await;
+            let (status, before) =
+                (self.core.watch_status().borrow().clone(), self.book.borrow().error(name).cloned());
+            if status.phase != Phase::Operational || (rank(&status) > 0 && before.is_none()) {
+                continue;
+            }
+            let error = send(target, "", None).await.err().map(|it| it.error);
+            if error != before {
+                self.change(|book| book.set_error(name, error));
+                self.announce().await;
+            }
+            sleep(HEARTBEAT_INTERVAL - INTERVAL).await;
+        }
+    }
+
+    pub(in crate::peers) async fn test_here(&self, name: &str) -> Result<Option<CheckError>, Failure> {
+        let target = self.targets().remove(name).ok_or_else(|| not_found("alert", name))?;
+        let troubles = BTreeSet::new();
+        let message = self.write(Occasion::Test, &troubles, unix_now(), None).await;
+        let alert = Waiting {
+            id: format!("{}-{}", message.written, message.node),
+            occasion: Occasion::Test,
+            troubles,
+            message,
+        };
+        Ok(send(&target, &self.node.state.cluster, Some(&alert)).await.err().map(|it| it.error))
+    }
+
+    /// Has each node send a test message to that target, or to all.
+    ///
+    /// # Errors
+    /// `not-found`.
+    pub async fn test(&self, wanted: Option<String>) -> Result<AlertsTested, Failure> {
+        let names =
+            Vec::from_iter(self.targets().into_keys().filter(|name| wanted.iter().all(|it| it == name)));
+        if names.is_empty() {
+            return Err(
+                wanted.map_or_else(|| not_found("alerts", "alerts"), |name| not_found("alert", &name))
+            );
+        }
+        let results = join_all(names.iter().map(|name| self.test_everywhere(name))).await.concat();
+        self.announce().await;
+        Ok(AlertsTested { results })
+    }
+
+    async fn test_everywhere(&self, name: &str) -> Vec<AlertTested> {
+        let state = self.core.state();
+        let each = state.nodes.iter().zip(0..).map(|((id, node), place)| async move {
+            // Chats take one message a second.
+            sleep(INTERVAL * place).await;
+            let answer = match *id {
+                id if id == self.node.me => self.test_here(name).await.ok(),
+                id if self.others().contains(&id) => {
+                    self.ask(id, &Request::TestAlert { name: name.to_owned() }, REQUEST_TIMEOUT).await
+                }
+                _ => None,
+            };
+            AlertTested {
+                name: name.to_owned(),
+                node: node.name.clone(),
+                tested: answer.is_some(),
+                error: answer.flatten(),
+            }
+        });
+        let results = join_all(each).await;
+        // One node is enough to deliver a message.
+        let errors: Option<Vec<_>> =
+            results.iter().filter(|it| it.tested).map(|it| it.error.clone()).collect();
+        self.change(|book| book.set_error(name, errors.and_then(|mut it| it.pop())));
+        results
+    }
+}
+
+async fn wait_while(limit: Duration, condition: impl Fn() -> bool) {
+    let until = tokio::time::Instant::now() + limit;
+    while tokio::time::Instant::now() < until && condition() {
+        clock::pause(INTERVAL).await;
+    }
+}
