@@ -579,6 +579,11 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
     }: { $reason ->
         [no-value] it was rejected.
         [address] not an IP address.
+        [alert-url] it must begin with https://, smtp://, smtps://, or with ntfy+, slack+, telegram+ or heartbeat+ before https://. Percent-encode the special characters of a password.
+        [alert-mail] write smtp://USER:PASSWORD@HOST?to=ADDRESS. The other options are from=ADDRESS, and tls=no if there is no password.
+        [alert-ntfy] the topic is missing, as in ntfy+https://ntfy.sh/TOPIC.
+        [alert-telegram] write telegram+https://api.telegram.org/botTOKEN/sendMessage?chat_id=ID.
+        [drill-nothing] no resource runs that another node may take.
         [address-answers] a machine already has this address. Choose a free one.
         [interface-nowhere] no node that may hold the VIP has this interface. To list them: ip link
         [network-nowhere] no node that may hold the VIP is in this network. Correct it, or name the interface.
@@ -801,6 +806,8 @@ error-already-so = { $what ->
     }
 error-not-found = { $kind ->
         [node] There is no node named “{ $name }”.
+        [alert] No target of alerts is named “{ $name }”.
+        [alerts] Alerts have no target.
         [mesh] This cluster has no mesh.
         [stonith] Fencing is not enabled in this cluster.
         [qdevice] This cluster has no qdevice.
@@ -1802,6 +1809,8 @@ finding-bad-route = “{ $value }” is not a route for this VIP.
     .next = Write it as for “ip route”, for example: default via 192.168.1.1
 finding-bad-unit = “{ $value }” is not a systemd unit that the cluster can start.
     .next = For example: nginx.service.
+finding-bad-alert = This is no URL for alerts.
+    .next = To see their forms: sfha alert add --help
 finding-bad-url = Invalid URL: “{ $value }”.
     .next = Use http or https, a port up to 65535, no password and no spaces: http://127.0.0.1:8080/health
 finding-needs-https = Fencing does not work with this URL: the token is only sent over HTTPS.
@@ -2188,6 +2197,7 @@ event-difference-of = { $kind ->
         [service] service { $name }
         [health-check] health check { $name }
         [constraint] constraint { $name }
+        [alerts] the alerts
         [providers] the providers
         [qdevice] the qdevice
         [stonith] fencing
@@ -3727,11 +3737,15 @@ operation = { $kind ->
         [add] Adding { $name }
         [remove] Removing { $name }
         [restore] Restoring { $name }
+        [drill] The drill
         [grow] Growing the volume of { $name }
         [restart-copies] Restarting the copies of { $name }
        *[other] Operation “{ $kind }” on { $name }
     }
 operation-step = { $step ->
+        [move] a group moves to { $nodes }
+        [observe] the group has to keep working on { $nodes }
+        [return] the group returns to { $nodes }
         [queued] waiting for its turn
         [address] finishing, once its VIP is active if it has one
         [precopy] copying the files on { $nodes } while the application runs
@@ -3757,6 +3771,8 @@ operation-progress = { $percent ->
 operation-failed = { $title } has failed. { $problem ->
         [refused] A step was refused.
         [cancelled] An operator's command has cancelled it.
+        [trial-failed] A takeover by { $nodes } is not proven.
+        [not-returned] The group does not work again on { $nodes }. To see where it is: sfha status
         [no-dependency] A service that it needs does not run. The application goes on without sfha.
         [not-resumed] The service is removed, but { $nodes } was lost before it had started the project. Start it there with Compose.
         [no-address] No node could serve the VIP.
@@ -3912,3 +3928,122 @@ col-size = SIZE
 col-free = FREE
 col-changed = CHANGED
 col-verified = VERIFIED
+
+## Alerts
+
+cmd-alert = Be told when an incident begins and when it is over
+cmd-alert-add = Add a target for the alerts of the whole cluster
+cmd-alert-list = List the targets of alerts
+cmd-alert-test = Have each node send a test message
+cmd-alert-remove = Remove a target
+arg-alert = Name of the target
+arg-alert-url = https://…, smtp://…, or https://… after ntfy+, slack+, telegram+ or heartbeat+. Default: read from standard input
+ask-alert-url = URL (not shown):
+done-alert-added = The cluster now reports to { $name }. To try it: sfha alert test { $name }
+done-alert-removed = { $name } gets no more alerts.
+no-alerts = Alerts have no target. To add one: sfha alert add NAME
+wizard-alert-add = Send alerts
+wizard-alert-test = Test the alerts
+wizard-alert-remove = Remove a target of alerts
+about-alert-add = You get one message when an incident begins, and one when it is over.
+about-alert-test = Each node sends a test message.
+about-alert-remove = This target gets no more messages, not even those that are waiting.
+plan-alert-add = The cluster will report to { $name }, in place of any target of that name. Each node sends it a test message.
+field-alert-kind = Send by
+alert-kind = { $kind ->
+        [ntfy] ntfy
+        [mail] e-mail
+        [slack] Slack, Mattermost, Discord
+        [telegram] Telegram
+        [heartbeat] heartbeat
+       *[webhook] JSON webhook
+    }
+hint-alert-url = { $kind ->
+        [ntfy] https://ntfy.sh/TOPIC
+        [mail] smtp://USER:PASSWORD@HOST?to=ADDRESS
+        [slack] The URL of an incoming webhook. For Discord, append /slack.
+        [telegram] https://api.telegram.org/botTOKEN/sendMessage?chat_id=ID
+        [heartbeat] The URL of an outside monitor. The cluster calls it each minute.
+       *[webhook] The URL that gets each message by POST.
+    }
+alert-target = { $name } ({ $kind }), messages waiting: { $count }
+alert-failing = Alerts do not reach { $name }: { $why }. Messages waiting: { $count }. To try again: sfha alert test { $name }
+alert-smtp = { $code ->
+        [smtp-unsupported] the mail server offers no STARTTLS, or no login by password
+        [smtp-535] the mail server refuses the user or the password
+        [smtp-530] the mail server requires TLS and a login
+        [smtp-550] the mail server refuses the sender or a recipient
+       *[other] the mail server answers { $number }
+    }
+alert-sent = { $node } has sent a message to { $name }.
+alert-not-sent = { $node } cannot send to { $name }: { $why }.
+alert-untested = { $node } does not answer, and has not tested { $name }.
+alert-test-failed = Some test messages were not sent.
+alert-test-next = Check the URL, and the DNS and the firewall of these nodes.
+alert-test-title = Test message from { $node }
+alert-test-text = { $node } can send you the alerts of this cluster.
+alert-begin-title = Incident: { $what }
+alert-end-title = Resolved: { $what }
+alert-trouble = { $kind ->
+        [quorum] loss of quorum
+        [node] loss of { $names }
+        [resource] failure of { $names }
+        [check] failure of the health check { $names }
+        [drill] failed drill
+        [disk] disk fault on { $names }
+        [space] little room left for { $names }
+        [copy] late or faulty copy of { $names }
+        [unprotected] no safe takeover for { $names }
+        [device] no vote from the quorum device
+       *[fencing] failed test of fencing
+    }
+alert-began = Start of the incident: { $time }.
+alert-lasted = The incident has lasted { $lasted } (start: { $time }).
+alert-moved = The cluster has moved { $names } from { $from } to { $to }.{ $time ->
+        [no-value] {""}
+       *[other] {" "}The longest interruption was { $time }.
+    }
+alert-do-quorum = Check whether the other nodes run, and the network between them.
+alert-do-node = Check the power and the network of { $node }, and that sfha runs there. It rejoins by itself.
+alert-do-returned = { $node } is back already. Look for the cause in its journal.
+alert-do-service = To read the log: sfha service logs { $name }
+alert-do-drill = Fix the cause, and then try again: sfha drill
+alert-now = The status on { $node } now begins with:
+alert-now-well = { $node } now reports that all is OK.
+
+## Drills
+
+cmd-drill = Prove by real moves that all works on the other nodes
+arg-drill-names = Only these resources, with their groups
+wizard-drill = Run a drill
+about-drill = Each group moves to each of its other nodes and back, to prove that it works there.
+drill-all = all resources
+ask-drill = Begin the drill?
+drill-plan = The drill tries { $names } on { $nodes }. Expect { $count } interruptions{ $time ->
+        [no-value] , each as long as a restart.
+       *[other] . The last move took { $time }.
+    }
+drill-plan-failure = A group that fails stays down until sfha notices that. It then returns, and the drill ends.
+drill-worked = The drill has succeeded.
+drill-outcome = { $names } on { $node }: { $outcome ->
+        [worked] worked
+        [not-tried] not tried
+        [not-running] not tried, because { $name } does not work now
+        [not-ready] not tried, because that node cannot take { $name }
+        [refused] the cluster has refused the move
+        [failed] { $name } has failed
+        [check-failed] a health check of { $name } has failed
+        [timed-out] { $name } did not work in time
+        [interrupted] that node was lost, or the group was moved away
+       *[other] { $outcome }
+    }{ $why ->
+        [no-value] .
+       *[other] {" "}({ $why }).
+    }{ $time ->
+        [no-value] {""}
+       *[other] {" "}Down for { $time } in all.
+    }
+drill-unchecked = No health check of sfha has asked these services for an answer: { $names }.
+pair-drill = Drill
+proven = Proven on { $node } ({ $time }): { $names }.
+unproven = Not yet proven on { $node }: { $names }. To try: sfha drill

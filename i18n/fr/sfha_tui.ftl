@@ -595,6 +595,11 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
     } : { $reason ->
         [no-value] elle est invalide.
         [address] ce n’est pas une adresse IP.
+        [alert-url] elle doit commencer par https://, smtp://, smtps://, ou par ntfy+, slack+, telegram+ ou heartbeat+ devant https://. Encodez les caractères spéciaux d’un mot de passe comme dans toute URL.
+        [alert-mail] écrivez smtp://UTILISATEUR:MOT_DE_PASSE@HÔTE?to=ADRESSE. Les autres options sont from=ADRESSE, et tls=no en l’absence de mot de passe.
+        [alert-ntfy] il manque le sujet, comme dans ntfy+https://ntfy.sh/SUJET.
+        [alert-telegram] écrivez telegram+https://api.telegram.org/botJETON/sendMessage?chat_id=ID.
+        [drill-nothing] aucune ressource active ne peut passer sur un autre nœud.
         [address-answers] une machine utilise déjà cette adresse. Choisissez-en une libre.
         [interface-nowhere] aucun nœud susceptible de porter la VIP n’a cette interface. Pour les lister : ip link
         [network-nowhere] aucun nœud susceptible de porter la VIP n’est dans ce réseau. Corrigez-la, ou indiquez l’interface.
@@ -817,6 +822,8 @@ error-already-so = { $what ->
     }
 error-not-found = { $kind ->
         [node] Aucun nœud ne s’appelle « { $name } ».
+        [alert] Aucun destinataire des alertes ne s’appelle « { $name } ».
+        [alerts] Les alertes n’ont aucun destinataire.
         [mesh] Ce cluster n’a pas de maillage.
         [stonith] Le fencing n’est pas actif dans ce cluster.
         [qdevice] Ce cluster n’a pas de qdevice.
@@ -1815,6 +1822,8 @@ finding-bad-route = « { $value } » n’est pas une route possible pour cette
     .next = Écrivez-la comme pour « ip route », par exemple : default via 192.168.1.1
 finding-bad-unit = « { $value } » n’est pas une unité systemd que le cluster peut démarrer.
     .next = Par exemple : nginx.service.
+finding-bad-alert = Ce n’est pas une URL d’alerte.
+    .next = Pour en voir les formes : sfha alert add --help
 finding-bad-url = URL invalide : « { $value } ».
     .next = Utilisez http ou https, un port jusqu’à 65535, sans mot de passe ni espace : http://127.0.0.1:8080/health
 finding-needs-https = Fencing impossible avec cette URL : le jeton n’est envoyé qu’en HTTPS.
@@ -2202,6 +2211,7 @@ event-difference-of = { $kind ->
         [service] du service { $name }
         [health-check] du contrôle de santé { $name }
         [constraint] de la contrainte { $name }
+        [alerts] les alertes
         [providers] des hébergeurs
         [qdevice] du qdevice
         [stonith] du fencing
@@ -3742,11 +3752,15 @@ operation = { $kind ->
         [add] Ajout de { $name }
         [remove] Retrait de { $name }
         [restore] Restauration de { $name }
+        [drill] Exercice de bascule
         [grow] Agrandissement du volume de { $name }
         [restart-copies] Redémarrage des copies de { $name }
        *[other] Opération « { $kind } » sur { $name }
     }
 operation-step = { $step ->
+        [move] un groupe passe sur { $nodes }
+        [observe] le groupe doit continuer à fonctionner sur { $nodes }
+        [return] le groupe revient sur { $nodes }
         [queued] en attente de son tour
         [address] dernière étape, dès que son éventuelle VIP est active
         [precopy] copie des fichiers sur { $nodes }, application en marche
@@ -3772,6 +3786,8 @@ operation-progress = { $percent ->
 operation-failed = { $title } : échec. { $problem ->
         [refused] Une étape a été refusée.
         [cancelled] Une commande d’un opérateur a annulé l’opération.
+        [trial-failed] La reprise par { $nodes } n’est pas prouvée.
+        [not-returned] Le groupe n’a pas repris sur { $nodes }. Pour voir où il est : sfha status
         [no-dependency] Un service dont il dépend ne tourne pas. L’application continue sans sfha.
         [not-resumed] Le service est retiré, mais { $nodes } a été perdu avant d’avoir démarré le projet. Démarrez-le sur ce nœud avec Compose.
         [no-address] Aucun nœud n’a pu porter la VIP.
@@ -3927,3 +3943,122 @@ col-size = TAILLE
 col-free = LIBRE
 col-changed = MODIFIÉ
 col-verified = VÉRIFIÉ
+
+## Alertes
+
+cmd-alert = Être prévenu du début et de la fin d’un incident
+cmd-alert-add = Ajouter un destinataire des alertes de tout le cluster
+cmd-alert-list = Lister les destinataires des alertes
+cmd-alert-test = Faire envoyer un message de test par chaque nœud
+cmd-alert-remove = Retirer un destinataire
+arg-alert = Nom du destinataire
+arg-alert-url = https://…, smtp://…, ou https://… précédé de ntfy+, slack+, telegram+ ou heartbeat+. Par défaut : lue sur l’entrée standard
+ask-alert-url = URL (saisie masquée) :
+done-alert-added = Le cluster prévient désormais { $name }. Pour essayer : sfha alert test { $name }
+done-alert-removed = { $name } ne reçoit plus d’alertes.
+no-alerts = Les alertes n’ont aucun destinataire. Pour en ajouter un : sfha alert add NOM
+wizard-alert-add = Envoyer des alertes
+wizard-alert-test = Tester les alertes
+wizard-alert-remove = Retirer un destinataire des alertes
+about-alert-add = Vous recevez un message au début d’un incident, et un autre à sa fin.
+about-alert-test = Chaque nœud envoie un message de test.
+about-alert-remove = Ce destinataire ne reçoit plus aucun message, pas même ceux en attente.
+plan-alert-add = Le cluster préviendra { $name }, qui remplace tout destinataire du même nom. Chaque nœud lui envoie un message de test.
+field-alert-kind = Envoyer par
+alert-kind = { $kind ->
+        [ntfy] ntfy
+        [mail] e-mail
+        [slack] Slack, Mattermost, Discord
+        [telegram] Telegram
+        [heartbeat] signal de vie
+       *[webhook] webhook JSON
+    }
+hint-alert-url = { $kind ->
+        [ntfy] https://ntfy.sh/SUJET
+        [mail] smtp://UTILISATEUR:MOT_DE_PASSE@HÔTE?to=ADRESSE
+        [slack] L’URL d’un webhook entrant. Pour Discord, ajoutez /slack.
+        [telegram] https://api.telegram.org/botJETON/sendMessage?chat_id=ID
+        [heartbeat] L’URL d’une supervision externe. Le cluster l’appelle chaque minute.
+       *[webhook] L’URL qui reçoit chaque message par POST.
+    }
+alert-target = { $name } ({ $kind }), messages en attente : { $count }
+alert-failing = Les alertes ne parviennent pas à { $name } : { $why }. Messages en attente : { $count }. Pour réessayer : sfha alert test { $name }
+alert-smtp = { $code ->
+        [smtp-unsupported] le serveur de courrier ne propose pas STARTTLS, ou pas de connexion par mot de passe
+        [smtp-535] le serveur de courrier refuse l’utilisateur ou le mot de passe
+        [smtp-530] le serveur de courrier exige TLS et une authentification
+        [smtp-550] le serveur de courrier refuse l’expéditeur ou un destinataire
+       *[other] le serveur de courrier répond { $number }
+    }
+alert-sent = { $node } a envoyé un message à { $name }.
+alert-not-sent = { $node } ne peut rien envoyer à { $name } : { $why }.
+alert-untested = { $node } ne répond pas, et n’a pas testé { $name }.
+alert-test-failed = Certains messages de test n’ont pas été envoyés.
+alert-test-next = Vérifiez l’URL, ainsi que le DNS et le pare-feu de ces nœuds.
+alert-test-title = Message de test de { $node }
+alert-test-text = { $node } peut vous envoyer les alertes de ce cluster.
+alert-begin-title = Incident : { $what }
+alert-end-title = Résolu : { $what }
+alert-trouble = { $kind ->
+        [quorum] perte du quorum
+        [node] perte de { $names }
+        [resource] panne de { $names }
+        [check] échec du contrôle de santé { $names }
+        [drill] échec de l’exercice de bascule
+        [disk] défaut de disque sur { $names }
+        [space] manque de place pour { $names }
+        [copy] copie de { $names } en retard ou défectueuse
+        [unprotected] aucune reprise sûre pour { $names }
+        [device] aucune voix du qdevice
+       *[fencing] échec du test du fencing
+    }
+alert-began = Début de l’incident : { $time }.
+alert-lasted = L’incident a duré { $lasted } (début : { $time }).
+alert-moved = Le cluster a basculé { $names } de { $from } vers { $to }.{ $time ->
+        [no-value] {""}
+       *[other] {" "}La plus longue interruption a duré { $time }.
+    }
+alert-do-quorum = Vérifiez que les autres nœuds tournent, ainsi que le réseau qui les relie.
+alert-do-node = Vérifiez l’alimentation et le réseau de { $node }, et que sfha y tourne. Il reviendra de lui-même dans le cluster.
+alert-do-returned = { $node } est déjà revenu. Cherchez la cause dans son journal.
+alert-do-service = Pour lire le journal : sfha service logs { $name }
+alert-do-drill = Corrigez la cause, puis réessayez : sfha drill
+alert-now = L’état sur { $node } commence maintenant par :
+alert-now-well = { $node } indique maintenant que tout va bien.
+
+## Exercices de bascule
+
+cmd-drill = Vérifier par de vraies bascules que tout marche ailleurs
+arg-drill-names = Seulement ces ressources, avec leurs groupes
+wizard-drill = Lancer un exercice de bascule
+about-drill = Chaque groupe passe sur chacun de ses autres nœuds puis revient, pour prouver qu’il y fonctionne.
+drill-all = toutes les ressources
+ask-drill = Commencer l’exercice ?
+drill-plan = L’exercice essaie { $names } sur { $nodes }. Prévoyez { $count } interruptions{ $time ->
+        [no-value] , chacune de la durée d’un redémarrage.
+       *[other] . La dernière bascule a duré { $time }.
+    }
+drill-plan-failure = Un groupe qui échoue reste interrompu jusqu’à ce que sfha le constate. Il revient alors, et l’exercice s’arrête.
+drill-worked = L’exercice a réussi.
+drill-outcome = { $names } sur { $node } : { $outcome ->
+        [worked] réussi
+        [not-tried] non essayé
+        [not-running] non essayé, car { $name } ne fonctionne pas actuellement
+        [not-ready] non essayé, car ce nœud ne peut pas reprendre { $name }
+        [refused] le cluster a refusé la bascule
+        [failed] { $name } a échoué
+        [check-failed] un contrôle de santé de { $name } a échoué
+        [timed-out] { $name } n’a pas fonctionné à temps
+        [interrupted] ce nœud a été perdu, ou le groupe a été déplacé
+       *[other] { $outcome }
+    }{ $why ->
+        [no-value] .
+       *[other] {" "}({ $why }).
+    }{ $time ->
+        [no-value] {""}
+       *[other] {" "}Interruption totale : { $time }.
+    }
+drill-unchecked = Aucun contrôle de santé de sfha n’a interrogé ces services : { $names }.
+pair-drill = Exercice
+proven = Éprouvé sur { $node } ({ $time }) : { $names }.
+unproven = Pas encore éprouvé sur { $node } : { $names }. Pour essayer : sfha drill

@@ -1,8 +1,10 @@
 //! The actuators: they carry out what the core decides.
 
+pub(crate) mod alerts;
 pub mod carriers;
 pub mod child;
 pub mod compose;
+pub(crate) mod describe;
 pub mod disk;
 pub mod driver;
 pub mod fencing;

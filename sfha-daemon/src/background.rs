@@ -11,6 +11,7 @@ pub mod holder;
 pub mod latency;
 pub mod links;
 pub mod members;
+pub(crate) mod proofs;
 pub mod qdevice;
 pub mod shutdown;
 pub mod sysctl;

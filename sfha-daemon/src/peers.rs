@@ -1,5 +1,6 @@
 //! Requests between the daemons of the nodes.
 
+pub(crate) mod alerts;
 pub mod api;
 pub mod channel;
 pub mod client;

@@ -97,6 +97,8 @@ pub enum Feature {
     SharedFolders,
     /// A group does not fail back while one of its services has failed on all nodes.
     KeptFailures,
+    /// `alerts` in the state, and their requests between daemons.
+    Alerts,
 }
 
 impl Feature {
@@ -145,6 +147,7 @@ impl Feature {
             | Self::Witnesses
             | Self::SharedFolders
             | Self::KeptFailures
+            | Self::Alerts
             | Self::CautiousReturn => Release::V0_5,
         }
     }

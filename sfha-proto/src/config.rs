@@ -87,6 +87,8 @@ pub enum FindingCode {
     BadUnit,
     /// Not a URL. Details: `value`.
     BadUrl,
+    /// The URL of an alert is unusable.
+    BadAlert,
     /// A URL with `http` where only `https` works.
     NeedsHttps,
     /// Not `HOST:PORT`. Details: `value`.
@@ -297,6 +299,7 @@ codes! {
         Constraint = "constraint",
         Failback = "failback",
         Providers = "providers",
+        Alerts = "alerts",
         Qdevice = "qdevice",
         Stonith = "stonith",
         Priority = "priority",

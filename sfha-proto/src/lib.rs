@@ -11,6 +11,7 @@
 
 #![allow(missing_docs, reason = "a comment that only repeats a name costs more than it gives")]
 
+pub mod alert;
 pub mod bootstrap;
 pub mod carrier;
 mod code;
@@ -20,6 +21,7 @@ pub mod config;
 pub mod credit;
 pub mod doctor;
 pub mod documents;
+pub mod drill;
 pub mod error;
 pub mod fencing;
 pub mod firewall;

@@ -10,7 +10,7 @@ use crate::history::Author;
 /// An operation that is under way, or has just ended.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct OperationStatus {
-    /// Name of the service.
+    /// Name of the service; `(drill)` for a drill.
     pub name: String,
     pub kind: OperationKind,
     pub step: OperationStep,
@@ -29,6 +29,9 @@ pub struct OperationStatus {
     pub problem: Option<OperationProblem>,
     /// What was refused.
     pub error: Option<Failure>,
+    /// Those of a drill.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub trials: Vec<crate::drill::Trial>,
 }
 
 /// How far a copy of files is.
@@ -51,8 +54,21 @@ impl Transfer {
 impl OperationStatus {
     #[must_use]
     pub fn new(name: &str, kind: OperationKind, step: OperationStep, nodes: Vec<String>) -> Self {
-        let (id, by, percent, transfer, snapshot, problem, error) = Default::default();
-        Self { name: name.to_owned(), kind, step, id, by, nodes, percent, transfer, snapshot, problem, error }
+        let (id, by, percent, transfer, snapshot, problem, error, trials) = Default::default();
+        Self {
+            name: name.to_owned(),
+            kind,
+            step,
+            id,
+            by,
+            nodes,
+            percent,
+            transfer,
+            snapshot,
+            problem,
+            error,
+            trials,
+        }
     }
 
     #[must_use]
@@ -74,6 +90,7 @@ codes! {
         Restore = "restore",
         Grow = "grow",
         RestartCopies = "restart-copies",
+        Drill = "drill",
     }
 }
 
@@ -105,6 +122,12 @@ codes! {
         RestartPrimary = "restart-primary",
         /// All copies have to be in sync again.
         CatchUp = "catch-up",
+        /// A group of a drill moves to that node.
+        Move = "move",
+        /// It has to keep working there.
+        Observe = "observe",
+        /// It moves back to that node.
+        Return = "return",
         Done = "done",
         Failed = "failed",
     }
@@ -134,5 +157,9 @@ codes! {
         SettingsMissing = "settings-missing",
         /// A copy is not back in sync.
         CopyDown = "copy-down",
+        /// A trial of a drill has not worked on these nodes.
+        TrialFailed = "trial-failed",
+        /// The group of a drill does not work again on the node that it came from.
+        NotReturned = "not-returned",
     }
 }

@@ -69,6 +69,9 @@ pub struct ClusterStatus {
     /// What is being added, removed, restored, grown or restarted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub operations: Vec<OperationStatus>,
+    /// The targets of alerts.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub alerts: Vec<crate::alert::AlertStatus>,
     /// Corosync's timeouts.
     #[serde(default)]
     pub detection: Option<Detection>,
@@ -431,6 +434,9 @@ pub struct ServiceStatus {
     /// The folders that its volume replicates.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub folders: Vec<String>,
+    /// By online node, when it last ran well there with its present version (RFC 3339). The time of a run that lasts is renewed hourly.
+    #[serde(default)]
+    pub proven_on: BTreeMap<String, String>,
     /// What it waits for before it starts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waits_for: Option<WaitsFor>,

@@ -34,6 +34,9 @@ enum Either<A, B> {
 #[derive(JsonSchema)]
 struct NoResults {}
 
+/// A failure has the results, too.
+type OrFailed<T> = Either<Versioned<T>, Failed<'static, T>>;
+
 /// The text of each schema, by name.
 fn schemas() -> BTreeMap<&'static str, String> {
     BTreeMap::from([
@@ -73,6 +76,9 @@ fn schemas() -> BTreeMap<&'static str, String> {
         ("mesh-tokens", schema::<Versioned<Tokens<'_>>>("sfha mesh tokens --json")),
         ("nodes", schema::<Versioned<Nodes<'_>>>("sfha nodes --json")),
         ("propagate", schema::<Propagated>("sfha propagate --json")),
+        ("drill", schema::<OrFailed<sfha_proto::drill::DrillReport>>("sfha drill --json")),
+        ("alert-list", schema::<Versioned<sfha_proto::alert::AlertList>>("sfha alert list --json")),
+        ("alert-test", schema::<OrFailed<sfha_proto::alert::AlertsTested>>("sfha alert test --json")),
         ("protect", schema::<Versioned<sfha_proto::protect::ProtectPlan>>("sfha protect --json")),
         ("qdevice-setup", schema::<Versioned<DeviceSetup<'_>>>("sfha qdevice setup --json")),
         ("qdevice-status", schema::<Versioned<DeviceStatus<'_>>>("sfha qdevice status --json")),

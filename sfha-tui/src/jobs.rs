@@ -2,10 +2,12 @@
 //!
 //! A job neither asks nor prints. It reports its progress to its [`Session`], and returns sentences.
 
+pub mod alerts;
 pub mod archives;
 pub mod checks;
 pub mod copies;
 pub mod doctor;
+pub mod drill;
 pub mod edit;
 pub mod firewall;
 pub mod input;

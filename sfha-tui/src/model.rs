@@ -4,6 +4,7 @@ pub mod assess;
 pub mod fencing_setup;
 pub mod groups;
 pub mod host;
+pub mod notice;
 pub mod peer_config;
 pub mod repeats;
 pub mod token;

@@ -45,6 +45,9 @@ const WITH_OWN_SCHEMA: &[&str] = &[
     "reload",
     "propagate",
     "protect",
+    "drill",
+    "alert list",
+    "alert test",
     "simulate",
     "config-check",
     "config-example",
@@ -85,7 +88,7 @@ pub fn schema_of(args: &[&str]) -> Option<String> {
         return None;
     }
     let both = words.iter().take(2).copied().collect::<Vec<_>>().join(" ");
-    if ["service set", "vip set"].contains(&both.as_str()) {
+    if ["service set", "vip set", "alert add"].contains(&both.as_str()) {
         return Some("apply".to_owned());
     }
     let own = [first, &both].into_iter().find(|name| WITH_OWN_SCHEMA.contains(name));

@@ -48,6 +48,7 @@ pub(crate) fn section_of(key: &Key) -> Option<&'static str> {
     match key {
         Key::Stonith => Some("stonith"),
         Key::Providers => Some("providers"),
+        Key::Alerts => Some("alerts"),
         _ => None,
     }
 }
@@ -94,7 +95,7 @@ impl<'t> Document<'t> {
     fn by_key(&self, change: &Change, _: &Shared) -> Option<String> {
         let Some(list) = list_of(&change.key) else {
             return match change.key {
-                Key::Stonith | Key::Providers => self.section(change),
+                Key::Stonith | Key::Providers | Key::Alerts => self.section(change),
                 Key::Qdevice => self.qdevice(change),
                 _ => self.failback(change),
             };
@@ -166,6 +167,7 @@ impl<'t> Document<'t> {
         };
         let old = match change.key {
             Key::Providers => Entry::Providers(self.shared.providers.clone()),
+            Key::Alerts => Entry::Alerts(self.shared.alerts.clone()),
             _ => Entry::Stonith(Box::new(self.shared.stonith.clone())),
         };
         let old = Written::Map(fields(&change.key, &old));
@@ -269,7 +271,7 @@ impl<'t> Document<'t> {
                 Written::Bare(word) => says(item, name, word),
                 Written::List(_) | Written::Map(_) | Written::Named(_) => false,
             }),
-            Key::Failback | Key::Stonith | Key::Providers | Key::Qdevice => false,
+            Key::Failback | Key::Stonith | Key::Providers | Key::Alerts | Key::Qdevice => false,
         })
     }
 
@@ -427,7 +429,7 @@ impl<'t> Document<'t> {
 
 pub(crate) fn list_of(key: &Key) -> Option<&'static str> {
     match key {
-        Key::Failback | Key::Stonith | Key::Providers | Key::Qdevice => None,
+        Key::Failback | Key::Stonith | Key::Providers | Key::Alerts | Key::Qdevice => None,
         Key::Vip(_) => Some("vips"),
         Key::Service(_) => Some("services"),
         Key::Check(_) => Some("health_checks"),
@@ -438,7 +440,7 @@ pub(crate) fn list_of(key: &Key) -> Option<&'static str> {
 pub(crate) fn fields(key: &Key, entry: &Entry) -> Vec<Field> {
     let name = match key {
         Key::Vip(name) | Key::Service(name) | Key::Check(name) => name,
-        Key::Constraint(_) | Key::Failback | Key::Stonith | Key::Providers | Key::Qdevice => "",
+        Key::Constraint(_) | Key::Failback | Key::Stonith | Key::Providers | Key::Alerts | Key::Qdevice => "",
     };
     schema::fields(name, entry)
 }

@@ -18,6 +18,7 @@
 use sfha_proto::config::{Finding, FindingCode, Severity};
 use sfha_proto::{ErrorCode, Failure};
 
+pub mod alerts;
 pub mod carried;
 pub mod edit;
 mod export;
@@ -99,7 +100,7 @@ pub fn check(text: &str, context: &Context<'_>) -> Checked {
     check_with(text, context, &|_| None, schema::read)
 }
 
-/// Parses and checks the shared sections of a file. If it has no `stonith` or no `corosync`, that section
+/// Parses and checks the shared sections of a file. If it has no `stonith`, `corosync` or `alerts`, that section
 /// stays as it is in `current`: commands set these up, with secrets and certificates. So do masked values.
 #[must_use]
 pub fn check_shared(text: &str, context: &Context<'_>, current: &Shared) -> Checked {
@@ -109,6 +110,9 @@ pub fn check_shared(text: &str, context: &Context<'_>, current: &Shared) -> Chec
         schema::spellings::keep_detected(root, &mut config.shared, current);
         if root.get("stonith").is_none() {
             config.shared.stonith.clone_from(&current.stonith);
+        }
+        if root.get("alerts").is_none() {
+            config.shared.alerts.clone_from(&current.alerts);
         }
         if root.get("corosync").is_none() {
             config.shared.qdevice.clone_from(&current.qdevice);

@@ -55,6 +55,7 @@ fn may_be_secret(parent: &str, key: &str, text: &str) -> bool {
     });
     is_secret_key(key) && key != PRIVATE_IPS && !parent.ends_with(".servers")
         || parent.ends_with(".headers")
+        || parent.ends_with(".targets")
         || text.contains("://") && text.contains(['?', '@'])
         || is_free_form(parent) && sets_secret
 }

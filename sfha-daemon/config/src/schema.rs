@@ -15,6 +15,7 @@ use crate::table::value::{flag, number, section};
 use crate::table::{Key, Table};
 use crate::yaml::{Mark, Node, Value};
 
+mod alerts;
 pub mod checks;
 pub mod common;
 mod constraints;
@@ -90,6 +91,7 @@ fn shared_sections() -> Vec<Row> {
         ),
         Row::custom("stonith", Kind::Section(stonith::KEYS.describe()))
             .reads(|config, file, reader| stonith::read(file, &mut config.shared, reader)),
+        Row::field("alerts", section(&alerts::KEYS), |it| &mut it.shared.alerts),
     ]
 }
 
@@ -189,6 +191,7 @@ pub fn fields(name: &str, entry: &Entry) -> Vec<Field> {
         Entry::Check(check) => checks::fields(name, check),
         Entry::Constraint(constraint) => constraints::KEYS.write(Some(constraint.clone())),
         Entry::Stonith(settings) => stonith::fields(settings),
+        Entry::Alerts(settings) => alerts::KEYS.write(settings.clone()),
         Entry::Providers(all) => providers::fields(all),
     }
 }

@@ -38,6 +38,7 @@ const SECRET_KEYS: &[&str] = &[
     "holderurl",
     "hooks",
     "statusurl",
+    "targets",
     "unfenceurl",
     "webhook",
 ];

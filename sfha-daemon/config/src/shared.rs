@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
+use sfha_core::config::alerts::AlertSettings;
 use sfha_core::config::fencing_settings::FencingSettings;
 use sfha_core::config::provider::Providers;
 use sfha_core::config::qdevice::Qdevice;
@@ -28,6 +29,8 @@ pub struct Shared {
     pub stonith: FencingSettings,
     #[serde(default, skip_serializing_if = "Providers::is_empty")]
     pub providers: Providers,
+    #[serde(default, skip_serializing_if = "AlertSettings::is_default")]
+    pub alerts: AlertSettings,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub qdevice: Option<Qdevice>,
 }
@@ -84,6 +87,7 @@ impl From<&Configured> for Shared {
             constraints: configured.constraints.iter().filter(known).cloned().collect(),
             stonith: configured.stonith.clone(),
             providers: configured.providers.clone(),
+            alerts: configured.alerts.clone(),
             qdevice: configured.qdevice.clone(),
         }
     }
@@ -108,6 +112,7 @@ impl From<&Shared> for Configured {
             constraints: shared.constraints.iter().cloned().collect(),
             stonith: shared.stonith.clone(),
             providers: shared.providers.clone(),
+            alerts: shared.alerts.clone(),
             qdevice: shared.qdevice.clone(),
             certificate: None,
         }
@@ -126,6 +131,7 @@ pub enum Key {
     Constraint(Constraint),
     Stonith,
     Providers,
+    Alerts,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -141,6 +147,8 @@ pub enum Entry {
     Stonith(Box<FencingSettings>),
     /// Absent if there are none.
     Providers(Providers),
+    /// Absent without settings.
+    Alerts(AlertSettings),
 }
 
 /// An entry that is added, removed or replaced.
@@ -173,6 +181,9 @@ impl Shared {
         }
         if !self.providers.is_empty() {
             entries.insert(Key::Providers, Entry::Providers(self.providers.clone()));
+        }
+        if !self.alerts.is_default() {
+            entries.insert(Key::Alerts, Entry::Alerts(self.alerts.clone()));
         }
         if !self.stonith.is_default() {
             entries.insert(Key::Stonith, Entry::Stonith(Box::new(self.stonith.clone())));
@@ -209,6 +220,8 @@ impl Shared {
             (Key::Stonith, _) => self.stonith = FencingSettings::off(),
             (Key::Providers, Some(Entry::Providers(providers))) => self.providers.clone_from(providers),
             (Key::Providers, _) => self.providers.clear(),
+            (Key::Alerts, Some(Entry::Alerts(settings))) => self.alerts.clone_from(settings),
+            (Key::Alerts, _) => self.alerts = AlertSettings::default(),
             (Key::Qdevice, to) => {
                 self.qdevice = match to {
                     Some(Entry::Qdevice(qdevice)) => Some(qdevice.clone()),

@@ -28,6 +28,7 @@ impl Change {
             Key::Failback => (EntryKind::Failback, String::new()),
             Key::Stonith => (EntryKind::Stonith, String::new()),
             Key::Providers => (EntryKind::Providers, String::new()),
+            Key::Alerts => (EntryKind::Alerts, String::new()),
             Key::Qdevice => (EntryKind::Qdevice, String::new()),
             Key::Vip(name) => (EntryKind::Vip, name.clone()),
             Key::Service(name) => (EntryKind::Service, name.clone()),
@@ -59,7 +60,9 @@ impl Entry {
             other => {
                 let mut fields = schema::fields("", other);
                 masks::for_each_secret(&mut fields, "", &mut |path, value| match value {
-                    Written::Text(url) if path.ends_with(".url") => *url = public_url(url),
+                    Written::Text(url) if path.ends_with(".url") && !matches!(other, Self::Alerts(_)) => {
+                        *url = public_url(url)
+                    }
                     Written::Texts(words) => drop(words.splice(1.., [HIDDEN.to_owned()])),
                     _ => *value = Written::text(HIDDEN),
                 });

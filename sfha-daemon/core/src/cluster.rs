@@ -687,6 +687,10 @@ impl Cluster {
         self.view().status()
     }
 
+    pub(crate) fn proof(&self, service: &str, node: NodeId) -> Option<crate::agreement::condition::Proof> {
+        self.view().proof(service, node)
+    }
+
     /// The holder of each VIP; `None` while the members do not agree. Nothing is given out then, and the last holders
     /// stay valid.
     #[must_use]

@@ -1,5 +1,6 @@
 //! The configuration, as set by operators.
 
+pub mod alerts;
 pub mod compose;
 pub mod fencing_settings;
 pub mod ocf;

@@ -33,6 +33,7 @@
 
 pub mod action;
 pub mod agreement;
+pub mod alerts;
 pub mod carrier;
 pub mod cluster;
 pub mod config;

@@ -4,6 +4,7 @@
 //! daemon can take over at any moment. It may then repeat the last [`Order`].
 
 mod addition;
+mod drill;
 mod precopy;
 mod restore;
 mod resume;
@@ -18,6 +19,7 @@ use sfha_proto::replication::{CopyStatus, DriverProblem};
 use sfha_proto::status::{ClusterStatus, Phase, ServiceStatus};
 use sfha_proto::{ErrorCode, Failure};
 
+pub use self::drill::plan as plan_drill;
 pub use self::restore::begin as begin_restore;
 pub use self::resume::is_run_by;
 pub use self::rolling::begin as begin_rolling;
@@ -59,6 +61,11 @@ pub enum Order {
     /// Start the Compose project of that unit on this node, as Compose alone would.
     Resume {
         unit: String,
+    },
+    /// Begin a planned move, without waiting for its end.
+    Move {
+        names: Vec<String>,
+        to: String,
     },
     MovePrimary,
     RestartPrimary,
@@ -109,6 +116,7 @@ pub struct Runner {
     /// The rounds of calls that the primary has begun.
     rounds: Vec<Question>,
     progress: Option<Precopy>,
+    drill: drill::Memory,
 }
 
 enum Verdict {
@@ -170,6 +178,8 @@ impl Runner {
         }
         let refusal = self.answer.clone().and_then(Result::err);
         let verdict = match &operation.task {
+            // Its group has to return, whatever is refused.
+            Task::Drill(task) => self.drill(&facts, task),
             _ if refusal.is_some() => Verdict::Fail(OperationProblem::Refused, Vec::new()),
             Task::Add(task) => self.add(&facts, task),
             Task::Remove(precopy) => self.remove(&facts, precopy),
@@ -218,7 +228,7 @@ fn undo(state: &ClusterState, name: &str, task: &Task) -> Option<Command> {
             .filter(|vip| !addition::is_awaited(state, vip, name))
             .map(|name| Command::RemoveVip { name }),
         Task::Restore(task) => task.must_start.then(|| restore::set_stopped(name, false)),
-        Task::Remove(_) | Task::Resume { .. } | Task::RestartCopies(_) => None,
+        Task::Remove(_) | Task::Resume { .. } | Task::RestartCopies(_) | Task::Drill(_) => None,
     }
 }
 

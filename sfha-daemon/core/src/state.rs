@@ -18,6 +18,7 @@ use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
+use crate::config::alerts::AlertSettings;
 use crate::config::fencing_settings::FencingSettings;
 use crate::config::provider::{Providers, Target, evicts};
 use crate::config::qdevice::{DeviceCertificate, Qdevice};
@@ -150,6 +151,8 @@ pub struct ClusterState {
     pub fencing: FencingState,
     #[serde(default, skip_serializing_if = "Providers::is_empty")]
     pub providers: Providers,
+    #[serde(default, skip_serializing_if = "AlertSettings::is_default")]
+    pub alerts: AlertSettings,
     /// By service.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub last_runs: BTreeMap<String, LastRun>,
@@ -347,6 +350,7 @@ impl ClusterState {
             stonith: FencingSettings::off(),
             fencing: FencingState::default(),
             providers: Providers::new(),
+            alerts: AlertSettings::default(),
             last_runs: BTreeMap::new(),
             copies: BTreeMap::new(),
             retired: BTreeMap::new(),
@@ -369,6 +373,7 @@ impl ClusterState {
             constraints: self.constraints.clone(),
             stonith: self.stonith.clone(),
             providers: self.providers.clone(),
+            alerts: self.alerts.clone(),
             qdevice: self.corosync.qdevice.clone(),
             certificate: None,
         }

@@ -33,6 +33,7 @@ pub async fn report(
     core: CoreHandle,
     leases: Leases,
     mut projects: watch::Receiver<Findings>,
+    proofs: watch::Receiver<super::proofs::Proofs>,
     round_trips: watch::Receiver<RoundTrips>,
     folder: PathBuf,
     mesh: Option<watch::Receiver<Arc<MeshStatus>>>,
@@ -63,12 +64,16 @@ pub async fn report(
         without_guard =
             if leases.lacks_guard() { without_guard.saturating_add((!is_early).into()) } else { 0 };
         found.is_guard_down = without_guard >= GUARD_ROUNDS;
+        found.proofs.clone_from(&proofs.borrow());
         found.round_trips.clone_from(&round_trips.borrow());
         if let Some(mesh) = &mesh {
             add_paths(&mut found, &mesh.borrow());
         }
         if found != reported {
-            info!(?found, "condition of this node");
+            let [now, before] = [&found, &reported].map(|it| Condition { proofs: [].into(), ..it.clone() });
+            if now != before {
+                info!(found = ?now, "condition of this node");
+            }
             reported.clone_from(&found);
             core.condition_changed(found).await;
         }

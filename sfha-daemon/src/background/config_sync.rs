@@ -297,6 +297,9 @@ fn try_update_file(paths: &Paths, state: &Shared) -> Result<Option<FileState>, F
             file.apply(change);
         }
         let edited = edit(&text, &changes).map_err(|Stuck| files::invalid(&path, "layout"))?;
+        if !file.alerts.targets.is_empty() {
+            files::keep_from_others(&path)?;
+        }
         if !files::replace(&path, text.as_bytes(), edited.as_bytes())? {
             return Ok(None);
         }

@@ -40,6 +40,8 @@ pub fn required_right(request: &Request) -> Right {
         Apply(_) | ConfigExport => Right::Root,
         Settings | ServiceSet(_) | VipSet(_) | CheckSet(_) | CheckRemove(_) | CheckTest(_) => Right::Write,
         ServiceFind | OperationProtect(_) => Right::Write,
+        AlertAdd(_) | AlertRemove(_) => Right::Write,
+        AlertTest(_) | OperationDrill(_) => Right::Operate,
         // An application's log has its users' data.
         ServiceLogs(_) | ServiceInspect(_) => Right::Operate,
         MeshSetEndpoint(_) | ServiceAdd(_) | ServiceCheck(_) | ServiceRemove(_) => Right::Write,

@@ -257,6 +257,7 @@ fn blank_status(phase: Phase) -> ClusterStatus {
         rotating_secrets: None,
         releasing: Default::default(),
         operations: Vec::new(),
+        alerts: Vec::new(),
         mesh_detail: None,
     }
 }

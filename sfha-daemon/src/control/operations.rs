@@ -8,6 +8,7 @@ use sfha_core::Command;
 use sfha_core::operation::{self, begin_restore, begin_rolling};
 use sfha_core::state::operation::{Addition, Precopy, Task};
 use sfha_proto::compat::Feature;
+use sfha_proto::drill::{DRILL, DrillParams, DrillReport};
 use sfha_proto::message::{AdditionParams, Begun, NameParams};
 use sfha_proto::operation::OperationKind;
 use sfha_proto::settings::VipSettings;
@@ -30,6 +31,28 @@ pub(super) async fn restart_copies(runtime: &Runtime, params: NameParams) -> Res
     let name = params.name.clone();
     begin(runtime, &params.name, runtime.core.inspect(move |core, _| begin_rolling(core, &name)).await??)
         .await
+}
+
+pub(super) async fn drill(runtime: &Runtime, params: DrillParams) -> Result<DrillReport, Failure> {
+    let (state, status) = (runtime.core.state(), runtime.status());
+    if !status.quorum.quorate {
+        return Err(ErrorCode::NoQuorum.into());
+    }
+    let task = operation::plan_drill(&state, &status, &params.names)?;
+    let mut report = DrillReport { trials: task.trials.clone(), ..DrillReport::default() };
+    if !params.dry_run {
+        // Only the state outlasts a power cut, so an older node refuses a drill.
+        let change = operation::begin(
+            &state,
+            DRILL,
+            state.operations.get(DRILL),
+            runtime.core.author(),
+            (Task::Drill(task), None),
+        )?;
+        report.operation = change.operation.as_ref().map(|it| it.id);
+        Book::State.write(runtime, Box::new(change)).await?;
+    }
+    Ok(report)
 }
 
 pub(super) async fn add(

@@ -3,9 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use sfha_config::{Shared, settings};
+use sfha_config::{Shared, alerts, settings};
 use sfha_core::Command;
 use sfha_core::config::resources::Configured;
+use sfha_proto::alert::AlertAddParams;
 use sfha_proto::config::{Applied, ApplyParams, Exported, Reloaded};
 use sfha_proto::message::NameParams;
 use sfha_proto::settings::{CheckSettings, ServiceSettings, SetParams, Settings, VipSettings};
@@ -107,6 +108,14 @@ pub async fn set_check(runtime: &Runtime, params: SetParams<CheckSettings>) -> R
 
 pub async fn remove_check(runtime: &Runtime, params: NameParams) -> Result<(), Failure> {
     change(runtime, false, |it| settings::remove_check(it, &params.name)).await.map(drop)
+}
+
+pub async fn add_alert(runtime: &Runtime, params: AlertAddParams) -> Result<Applied, Failure> {
+    change(runtime, false, |it| alerts::add(&mut it.alerts, &params)).await
+}
+
+pub async fn remove_alert(runtime: &Runtime, params: NameParams) -> Result<Applied, Failure> {
+    change(runtime, false, |it| alerts::remove(&mut it.alerts, &params.name)).await
 }
 
 /// If another change comes first, `edit` runs again on its result.

@@ -22,6 +22,7 @@ use crate::io::wireguard::PrivateKey;
 use crate::lifecycle::depart::Rest;
 use crate::lock::lock;
 use crate::mesh::MeshHandle;
+use crate::peers::alerts::Alerts;
 use crate::peers::rotation::Rotator;
 use crate::storage::store::Node;
 
@@ -60,6 +61,7 @@ pub struct Runtime {
     pub rotator: Option<Arc<Rotator>>,
     /// Past events.
     pub history: History,
+    pub(crate) alerts: Alerts,
     /// The operations that the state cannot hold while a node may run an older version. They end with this daemon.
     pub unrecorded: watch::Sender<Operations>,
     links: watch::Receiver<Links>,
@@ -88,6 +90,7 @@ impl Runtime {
         status.links = self.links.borrow().to_vec();
         let state = self.core.state();
         status.operations.extend(self.unrecorded.borrow().iter().map(|(name, it)| it.status(name, &state)));
+        status.alerts = self.alerts.targets_status();
         status.config_file = self.config.file_state();
         if status.fencing.enabled {
             status.fencing = self.core.fencing();

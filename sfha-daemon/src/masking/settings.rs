@@ -24,7 +24,7 @@ const PUBLIC: &str = "
 
     address all answer by ca-file cause cluster code endpoint fenced fingerprints guest held lan_address links mtu
     network next_key node off old_key path phase profile proof public_key resources restart_unit stage trust version
-    what data_id site do end login problem snapshot step follows";
+    what data_id site do end login problem snapshot step follows language home outcome culprit";
 
 const PUBLIC_ENDS: [&str; 3] = ["_file", "_ms", "_timeout"];
 
@@ -136,6 +136,7 @@ impl Values {
                 continue;
             }
             let value = match key {
+                "targets" => self.hide_all(&value),
                 _ if FREE_FORM.contains(&key) && !name.ends_with("_file") => self.hide_all(&value),
                 _ if BY_NAME.contains(&key) => {
                     // The state's agents have a `program`; those of a node have only options.

@@ -29,6 +29,7 @@ use crate::error::describe;
 use crate::io::corosync::Corosync;
 use crate::io::wireguard::{PrivateKey, PublicKey};
 use crate::mesh::MeshHandle;
+use crate::peers::alerts::Alerts;
 use crate::peers::inspect::Question;
 use crate::peers::port_test::PortTest;
 use crate::peers::rotation::Rotator;
@@ -62,6 +63,15 @@ pub enum Request {
     },
     /// The answer is the versions of the Compose projects that run there.
     Projects,
+    /// The answer is the node's book of incidents.
+    Incidents,
+    /// The sender's book has changed. The answer is empty.
+    MergeIncidents,
+    /// The answer is why a test message could not be sent, if it could not.
+    TestAlert {
+        /// Of the target.
+        name: String,
+    },
     /// The answer is the node's endpoint on its LAN, if it has one.
     LanEndpoint,
     /// The answer is a list of the events that a node has missed.
@@ -157,6 +167,8 @@ pub struct Api {
     pub rotator: Option<Arc<Rotator>>,
     /// Past events, for nodes that were away.
     pub history: History,
+    /// What alerts are about.
+    pub incidents: tokio::sync::watch::Sender<sfha_core::alerts::Book>,
 }
 
 impl Service for Api {
@@ -180,6 +192,14 @@ impl Service for Api {
                 encode(&on_behalf_of(by.map(Operator::from), self.rotate_key(step)).await)
             }
             Request::Projects => encode(&Ok(super::projects::running(&self.core.state()))),
+            Request::Incidents => encode(&Ok(&*self.incidents.borrow())),
+            Request::MergeIncidents => {
+                // The merge asks the other nodes, so it must not keep one of the slots for requests.
+                let alerts = Alerts::of(self);
+                tokio::spawn(async move { alerts.merge().await });
+                encode(&Ok(()))
+            }
+            Request::TestAlert { name } => encode(&Box::pin(Alerts::of(self).test_here(&name)).await),
             Request::LanEndpoint => encode(&Ok(self.mesh.as_ref().and_then(MeshHandle::lan_endpoint))),
             Request::Secret { id } => {
                 let text =
@@ -335,6 +355,9 @@ pub(super) fn authorise(
         }
         Request::State
         | Request::Projects
+        | Request::Incidents
+        | Request::MergeIncidents
+        | Request::TestAlert { .. }
         | Request::LanEndpoint
         | Request::Inspect(_)
         | Request::Secret { .. }

@@ -96,6 +96,13 @@ pub fn replace(path: &Path, old: &[u8], content: &[u8]) -> Result<bool, Failure>
     try_replace(path, old, content).map_err(|error| write_failed(path, &error))
 }
 
+/// Takes all rights from other users, before a secret is written to the file. Those of its group stay.
+pub fn keep_from_others(path: &Path) -> Result<(), Failure> {
+    let Some(mode) = mode(path).filter(|it| it & 0o007 != 0) else { return Ok(()) };
+    fs::set_permissions(path, fs::Permissions::from_mode(mode & !0o007))
+        .map_err(|error| write_failed(path, &error))
+}
+
 fn try_replace(path: &Path, old: &[u8], content: &[u8]) -> io::Result<bool> {
     let folder = folder_of(path)?;
     let meta = fs::metadata(path)?;

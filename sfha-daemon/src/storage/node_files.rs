@@ -64,6 +64,8 @@ pub fn node_files(paths: &Paths) -> Vec<NodeFile> {
         (paths.endpoints(),        0o644,  NO,   Never,   YES,  NO,   YES),
         (paths.old_nodes(),        0o600,  NO,   Never,   NO,   NO,   YES),
         (paths.last_leases(),      0o600,  NO,   Never,   NO,   NO,   YES),
+        (paths.alerts(),           0o600,  NO,   Never,   NO,   NO,   YES),
+        (paths.proofs(),           0o600,  NO,   Never,   NO,   NO,   YES),
         (paths.upgraded(),         0o600,  NO,   Never,   NO,   NO,   YES),
         (paths.restored(),         0o600,  NO,   Never,   NO,   NO,   YES),
         (paths.joining(),          0o600,  YES,  Never,   NO,   NO,   NO),

@@ -94,6 +94,10 @@ impl Paths {
         old_nodes: lib / "old-nodes.json",
         /// The units that the guard covered when they last ran.
         last_leases: lib / "last-leases.json",
+        /// The incidents, and their messages that are not delivered yet.
+        alerts: lib / "alerts.json",
+        /// When each service last ran well on this node.
+        proofs: lib / "proofs.json",
         /// The nodes that were last seen running a release with leases.
         upgraded: lib / "upgraded.json",
         /// This node was restored from a backup, and its disk does not count yet.

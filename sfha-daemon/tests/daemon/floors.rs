@@ -45,6 +45,7 @@ const CORE: &[&str] = &[
     "action",
     "cluster",
     "health",
+    "alerts",
     "history",
     "operation",
     "record",

@@ -13,8 +13,10 @@ use super::{
     ResourceMaintenanceParams, RotateParams, ServiceAddParams, SiteParams, SubscribeParams, TokenParams,
     VipAddParams, VipAnnounceParams, WitnessParams,
 };
+use crate::alert::{AlertAddParams, AlertTestParams};
 use crate::carrier::VipAddViaParams;
 use crate::config::{ApplyParams, ReloadParams};
+use crate::drill::DrillParams;
 use crate::fencing::{
     ConfirmParams, FenceParams, FencedNodeParams, FencingHistoryParams, FencingSettingsParams,
     FencingTestParams,
@@ -191,11 +193,19 @@ requests! {
     VOLUME_FORGET "volume.forget" VolumeForget(SnapshotParams) -> "{}"
     /// How far the nodes are with the volume of a removed service.
     VOLUME_RELEASES "volume.releases" VolumeReleases(NameParams) -> "Releases"
+    /// Adds a target of alerts, or gives it another URL.
+    ALERT_ADD "alert.add" AlertAdd(AlertAddParams) -> "Applied"
+    /// Its waiting messages are dropped.
+    ALERT_REMOVE "alert.remove" AlertRemove(NameParams) -> "Applied"
+    /// Has each node send a test message.
+    ALERT_TEST "alert.test" AlertTest(AlertTestParams) -> "AlertsTested"
     /// Adds a service, and a VIP that goes with it: both, or neither. Unlike with `service.add`, the application runs while its files
     /// are copied. The `operation.*` methods respond once the cluster has recorded the request. The status shows its steps.
     OPERATION_ADD "operation.add" OperationAdd(AdditionParams) -> "Begun"
     /// Adds the Compose projects of this node, one after the other, with all that they share.
     OPERATION_PROTECT "operation.protect" OperationProtect(ProtectParams) -> "ProtectPlan"
+    /// Moves groups to each of their nodes, and back.
+    OPERATION_DRILL "operation.drill" OperationDrill(DrillParams) -> "DrillReport"
     /// Unlike with `service.remove`, the application runs while its files are copied. Either cancels an addition.
     OPERATION_REMOVE "operation.remove" OperationRemove(NameParams) -> "Begun"
     /// Stops a service, returns its volume to a snapshot, and starts it again.

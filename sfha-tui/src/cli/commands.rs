@@ -40,6 +40,8 @@ mod firewall;
 mod history;
 mod import;
 
+mod alerts;
+mod drill;
 mod keep;
 mod members;
 mod mesh;
@@ -171,8 +173,9 @@ async fn run_task(global: &Global, task: Option<Task>) -> Result<(), Problem> {
         Task::Events(EventFilter { resource, node }) => {
             history::events(global, HistoryParams { resource, node, ..HistoryParams::default() }).await
         }
-        Task::Describe { no_snapshot: None } => history::describe(global),
-        Task::Describe { no_snapshot: Some(problem) } => Err(volumes::no_snapshot(&problem.into())),
+        Task::Describe { alert: true, .. } => alerts::describe(),
+        Task::Describe { no_snapshot: None, .. } => history::describe(global),
+        Task::Describe { no_snapshot: Some(problem), .. } => Err(volumes::no_snapshot(&problem.into())),
         Task::Init(args) => setup::init(global, args).await,
         Task::Join(args) => setup::join(global, args).await,
         Task::Secret(SecretTask::New { expires }) => bootstrap::new_secret(global, expires),
@@ -183,6 +186,8 @@ async fn run_task(global: &Global, task: Option<Task>) -> Result<(), Problem> {
             members::set_node(global, node, (no_site || site.is_some()).then_some(site), witness).await
         }
         Task::Node(NodeTask::Remove { node }) => members::remove_node(global, node).await,
+        Task::Alert(task) => Box::pin(alerts::run(global, task)).await,
+        Task::Drill { names, dry_run } => Box::pin(drill::run(global, names, dry_run)).await,
         Task::Protect(args) => Box::pin(protect::run(global, args)).await,
         Task::Mesh(task) => mesh::run(global, task).await,
         Task::Vip(task) => vips::run(global, task).await,

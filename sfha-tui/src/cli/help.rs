@@ -15,7 +15,7 @@ fn groups() -> [(String, &'static str); 8] {
         (t!("heading-form"), "init join bootstrap secret firewall node mesh leave"),
         (t!("heading-protect"), "protect service vip volume"),
         (t!("heading-operate"), "failover standby unstandby maintenance rotate-secrets backup restore"),
-        (t!("heading-prepare"), "stonith qdevice profile simulate"),
+        (t!("heading-prepare"), "alert drill stonith qdevice profile simulate"),
         (t!("heading-configure"), "config-export config-check apply reload config-example import"),
         (t!("heading-diagnose"), "doctor logs propagate report"),
         (t!("heading-other"), "completions describe run version help"),

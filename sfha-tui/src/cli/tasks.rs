@@ -51,6 +51,8 @@ pub enum Task {
     Describe {
         #[arg(long, hide = true)]
         no_snapshot: Option<String>,
+        #[arg(long, hide = true)]
+        alert: bool,
     },
     Init(InitArgs),
     Join(JoinArgs),
@@ -67,6 +69,14 @@ pub enum Task {
     #[command(subcommand)]
     Mesh(MeshTask),
     Protect(ProtectArgs),
+    #[command(subcommand)]
+    Alert(AlertTask),
+    Drill {
+        #[arg(value_name = t!("value-name"), num_args = 0.., help = t!("arg-drill-names"))]
+        names: Vec<String>,
+        #[arg(long, help = t!("arg-reload-dry-run"))]
+        dry_run: bool,
+    },
     #[command(subcommand)]
     Vip(VipTask),
     #[command(subcommand)]
@@ -231,6 +241,25 @@ pub struct InitArgs {
     pub open_firewall: bool,
     #[arg(long, help = t!("arg-force"))]
     pub force: bool,
+}
+
+#[derive(Subcommand)]
+pub enum AlertTask {
+    Add {
+        #[arg(value_name = t!("value-name"), help = t!("arg-alert"))]
+        name: String,
+        #[arg(value_name = "URL", help = t!("arg-alert-url"))]
+        url: Option<String>,
+    },
+    List,
+    Test {
+        #[arg(value_name = t!("value-name"), help = t!("arg-alert"))]
+        name: Option<String>,
+    },
+    Remove {
+        #[arg(value_name = t!("value-name"), help = t!("arg-alert"))]
+        name: String,
+    },
 }
 
 #[derive(Args)]

@@ -10,6 +10,7 @@ use sfha_core::config::resources::{Configured, Service};
 use sfha_core::refusal::invalid;
 use sfha_core::{Command, unit};
 use sfha_proto::config::{Applied, Reloaded};
+use sfha_proto::drill::{DrillParams, DrillReport};
 use sfha_proto::message::{AdditionParams, Request as Asked, SecretsRotated, ServiceAddParams, VipAddParams};
 use sfha_proto::settings::SetParams;
 use sfha_proto::{ErrorCode, Failure, SCHEMA};
@@ -48,6 +49,18 @@ impl World {
             Asked::CheckRemove(params) => {
                 self.configure(false, |it| settings::remove_check(it, &decode(params)?.name))
             }
+            Asked::AlertAdd(params) => {
+                self.configure(false, |it| sfha_config::alerts::add(&mut it.alerts, &decode(params)?))
+            }
+            // The demo only shows the plan.
+            Asked::OperationDrill(params) => match decode(params)? {
+                DrillParams { names, dry_run: true } => {
+                    let trials =
+                        sfha_core::operation::plan_drill(self.state(), &self.status(), &names)?.trials;
+                    now(DrillReport { trials, ..DrillReport::default() })
+                }
+                _ => Err(sfha_proto::ErrorCode::UnknownMethod.into()),
+            },
             Asked::Reload(params) => self.configure(decode(params)?.dry_run, |_| Ok(())),
             Asked::NodeSetSite(params) => {
                 let params = decode(params)?;

@@ -3,12 +3,17 @@
 use std::path::PathBuf;
 use std::process::Stdio;
 
+use sfha_proto::Secret;
+use sfha_proto::drill::DrillParams;
 use sfha_proto::protect::ProtectParams;
 use sfha_proto::volume::SnapshotParams;
 
 use super::edit::{self, Edit};
 use super::protect::Protection;
-use super::{Session, archives, copies, doctor, firewall, leave, qdevice, removal, secrets, server, volumes};
+use super::{
+    Session, alerts, archives, copies, doctor, drill, firewall, leave, qdevice, removal, secrets, server,
+    volumes,
+};
 use crate::demo;
 use crate::text::problem::Problem;
 use crate::text::t;
@@ -20,6 +25,14 @@ pub enum Job {
     Protect(Box<Protection>),
     /// A dry run gives its plan.
     ProtectServer(ProtectParams),
+    /// Likewise.
+    Drill(DrillParams),
+    /// It also tests the new target.
+    AddAlert {
+        name: String,
+        url: Secret<String>,
+    },
+    TestAlerts(Option<String>),
     PlanEdit(Box<Edit>),
     Reload,
     /// Of this service.
@@ -46,6 +59,7 @@ impl Job {
             self,
             Self::PlanProtection(_)
                 | Self::ProtectServer(ProtectParams { dry_run: true, .. })
+                | Self::Drill(DrillParams { dry_run: true, .. })
                 | Self::PlanEdit(_)
                 | Self::PlanRestore(_)
                 | Self::Doctor
@@ -62,6 +76,20 @@ impl Job {
                 plan if plan.operation.is_none() => Ok(words::server::plan(&plan)),
                 plan => server::follow(session, &plan).await,
             },
+            Self::Drill(params) if params.dry_run => Ok(drill::plan(session, &params).await?.1),
+            Self::Drill(params) => {
+                let (report, problem) = drill::run(session, &params).await?;
+                let verdict =
+                    problem.map_or_else(|| (Tone::Good, t!("drill-worked")), |it| (Tone::Bad, it.message));
+                Ok([vec![verdict], words::drill::report(&report.trials)].concat())
+            }
+            Self::AddAlert { name, url } => {
+                alerts::add(session, name.clone(), url).await?;
+                Box::pin(Self::TestAlerts(Some(name)).run(session)).await
+            }
+            Self::TestAlerts(name) => {
+                Ok(alerts::test(session, name).await?.results.iter().map(words::alerts::tested).collect())
+            }
             Self::PlanEdit(edit) => edit.plan(session).await,
             Self::Reload => edit::reload(session).await,
             Self::RestartCopies(name) => copies::restart_all(session, &name).await,

@@ -57,9 +57,9 @@ pub fn concerns(status: &ClusterStatus) -> Vec<Concern> {
     found
 }
 
-/// The same for a reader, with one line for what many services have in common.
-pub fn concerns_in_short(status: &ClusterStatus) -> Vec<(Tone, String)> {
-    repeats::folded(concerns(status).iter().map(|it| match &it.about {
+/// For a reader, with one line for what many services have in common.
+pub fn in_short(concerns: &[Concern]) -> Vec<(Tone, String)> {
+    repeats::folded(concerns.iter().map(|it| match &it.about {
         About::Service(name) | About::Check(name) => (Some(name.as_str()), it.tone, it.text.clone()),
         _ => (None, it.tone, it.text.clone()),
     }))
@@ -381,6 +381,9 @@ fn others(status: &ClusterStatus, found: &mut Vec<Concern>) {
                 t!("concern-health-pending", name = check.name.as_str(), why = words::check_error(error));
             push(found, &About::Check(check.name.clone()), Tone::Warn, text);
         }
+    }
+    for target in status.alerts.iter().filter(|it| it.error.is_some()) {
+        push(found, &About::Cluster, Tone::Warn, words::alerts::target(target).1);
     }
     if status.config_file == Some(FileState::Invalid) {
         push(found, &About::Cluster, Tone::Warn, t!("concern-config", node = status.node.as_str()));

@@ -14,10 +14,12 @@ use sfha_proto::status::{
 use crate::text::escape::visible;
 use crate::text::{format, t};
 
+pub mod alerts;
 pub mod carrier;
 pub mod changes;
 pub mod conversion;
 pub mod copies;
+pub mod drill;
 pub mod latency;
 pub mod operations;
 mod problems;

@@ -140,6 +140,11 @@ fn daemon(name: &'static str) -> Fake {
                 json!({"node": "node2", "level": "watchdog", "power": null, "error": null, "elapsed_ms": 5});
             result(request, json!({"schema": 1, "by": "node1", "results": [tested]}))
         }
+        "operation.drill" => result(request, json!({"operation": null, "worked": false, "trials": []})),
+        "alert.test" => result(
+            request,
+            json!({"results": [{"name": "ops", "node": "node1", "tested": true, "error": null}]}),
+        ),
         "operation.protect" => {
             let plan = ProtectPlan {
                 dry_run: true,
@@ -202,6 +207,9 @@ fn every_document_matches_its_schema() {
             "config-example",
             "config-export",
             "protect --dry-run",
+            "drill --dry-run",
+            "alert list",
+            "alert test",
             "service logs app",
             "service set app --restarts 1",
             "vip set web --no-check",

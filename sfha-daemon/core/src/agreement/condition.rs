@@ -33,10 +33,21 @@ pub struct Condition {
     /// The containers that are in trouble, by service and by their name in its Compose project.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub containers: BTreeMap<String, BTreeMap<String, ContainerProblem>>,
+    /// The services that have run well here with their present version.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub proofs: BTreeMap<String, Proof>,
     /// The services that it holds in maintenance, and whose unit is down. The core finds them itself.
     pub stopped: BTreeSet<String>,
     /// Why OCF agents could not start their services, in their words. The core keeps them itself.
     pub exit_reasons: BTreeMap<String, String>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Proof {
+    /// A Unix time.
+    pub at: i64,
+    /// That run goes on.
+    pub lasts: bool,
 }
 
 impl Condition {

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use sfha_proto::carrier::{Options, Via};
 
 use crate::config::ServiceKind;
+use crate::config::alerts::AlertSettings;
 use crate::config::fencing_settings::FencingSettings;
 use crate::config::provider::{self, Providers, RECORD};
 use crate::config::qdevice::{DeviceCertificate, Qdevice};
@@ -200,6 +201,8 @@ pub struct Configured {
     pub stonith: FencingSettings,
     #[serde(default, skip_serializing_if = "Providers::is_empty")]
     pub providers: Providers,
+    #[serde(default, skip_serializing_if = "AlertSettings::is_default")]
+    pub alerts: AlertSettings,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub qdevice: Option<Qdevice>,
     /// A new certificate for the quorum device; `None` keeps the present one.

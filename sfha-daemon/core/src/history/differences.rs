@@ -80,6 +80,7 @@ pub fn differences(before: &ClusterState, after: &ClusterState) -> Vec<Differenc
     found.entries(EntryKind::HealthCheck, &before.checks, &after.checks);
     found.entries(EntryKind::Constraint, &constraints(before), &constraints(after));
     found.entry(EntryKind::Providers, None, Some(&before.providers), Some(&after.providers));
+    found.entry(EntryKind::Alerts, None, Some(&before.alerts), Some(&after.alerts));
     found.entry(EntryKind::Qdevice, None, device(before).as_ref(), device(after).as_ref());
     found.entry(EntryKind::Stonith, None, Some(&before.stonith), Some(&after.stonith));
     found.0

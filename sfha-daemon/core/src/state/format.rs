@@ -91,6 +91,9 @@ impl ClusterState {
     }
 
     fn format_of_settings(&self) -> u32 {
+        if !self.alerts.is_default() {
+            return Feature::Alerts.format();
+        }
         let retired = self.retired.values().map(|retired| &retired.service);
         if self.services.values().chain(retired.clone()).filter_map(Service::volume).any(|it| it.auto_grow) {
             return Feature::GrowingVolumes.format();

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
+use sfha_proto::drill::Trial;
 use sfha_proto::history::Author;
 use sfha_proto::operation::{OperationKind, OperationProblem, OperationStatus, OperationStep, Transfer};
 use sfha_proto::{ErrorCode, Failure};
@@ -37,6 +38,24 @@ pub enum Task {
     },
     Restore(Restore),
     RestartCopies(Rolling),
+    Drill(Drill),
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Drill {
+    pub trials: Vec<Trial>,
+    /// The index of the present one. It is past the last one when the drill is about to end.
+    pub at: usize,
+    pub step: DrillStep,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum DrillStep {
+    Leave,
+    Arrive,
+    Observe,
+    Return,
 }
 
 /// A service that is added once its new VIP works, and most of its files are in its volume.
@@ -168,7 +187,7 @@ impl Task {
         match self {
             Self::Add(task) => task.precopy.as_ref(),
             Self::Remove(precopy) => Some(precopy),
-            Self::Resume { .. } | Self::Restore(_) | Self::RestartCopies(_) => None,
+            Self::Resume { .. } | Self::Restore(_) | Self::RestartCopies(_) | Self::Drill(_) => None,
         }
     }
 }
@@ -188,6 +207,7 @@ impl Operation {
             Task::Resume { node, .. } => (OperationKind::Remove, (OperationStep::Resume, Some(*node)), None),
             Task::Restore(it) => (OperationKind::Restore, it.shown_step(), Some(it.snapshot.clone())),
             Task::RestartCopies(it) => (OperationKind::RestartCopies, it.shown_step(), None),
+            Task::Drill(it) => (OperationKind::Drill, it.shown_step(state), None),
         };
         let precopy = self.task.precopy();
         let nodes = node
@@ -198,6 +218,7 @@ impl Operation {
         let status = OperationStatus {
             id: Some(self.id),
             by: self.by.clone(),
+            trials: if let Task::Drill(it) = &self.task { it.trials.clone() } else { Vec::new() },
             snapshot,
             ..OperationStatus::new(name, kind, step, nodes)
         };
@@ -237,6 +258,20 @@ impl Rolling {
             RollingStep::Primary { node, moves: true, .. } => (OperationStep::MovePrimary, Some(node)),
             RollingStep::Primary { node, .. } => (OperationStep::RestartPrimary, Some(node)),
             RollingStep::CatchUp => (OperationStep::CatchUp, None),
+        }
+    }
+}
+
+impl Drill {
+    fn shown_step(&self, state: &ClusterState) -> (OperationStep, Option<NodeId>) {
+        let trial = self.trials.get(self.at).or(self.trials.last());
+        let node = trial.and_then(|it| state.node_id(&it.node));
+        match self.step {
+            DrillStep::Leave | DrillStep::Arrive if self.at < self.trials.len() => {
+                (OperationStep::Move, node)
+            }
+            DrillStep::Observe => (OperationStep::Observe, node),
+            _ => (OperationStep::Return, trial.and_then(|it| state.node_id(it.home.as_ref()?))),
         }
     }
 }

@@ -117,6 +117,12 @@ impl Daemon {
             Request::ServiceInspect(params) => self.on_cluster(params, inspect::service).await,
             Request::CheckTest(params) => self.on_cluster(params, inspect::test_check).await,
             Request::OperationAdd(params) => self.on_cluster(params, operations::add).await,
+            Request::AlertAdd(params) => self.on_cluster(params, settings::add_alert).await,
+            Request::AlertRemove(params) => self.on_cluster(params, settings::remove_alert).await,
+            Request::AlertTest(params) => {
+                self.on_cluster(params, async |runtime, it| runtime.alerts.test(it.name).await).await
+            }
+            Request::OperationDrill(params) => self.on_cluster(params, operations::drill).await,
             Request::OperationProtect(params) => self.on_cluster(params, protect::run).await,
             Request::OperationRemove(params) => self.on_cluster(params, operations::remove).await,
             Request::OperationRestore(params) => self.on_cluster(params, operations::restore).await,

@@ -1,7 +1,5 @@
 //! Calls one hook once.
 
-use std::process::Stdio;
-
 use reqwest::Client;
 use reqwest::header::{CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue};
 use sfha_config::local::{Hook, HookTarget};
@@ -10,18 +8,11 @@ use sfha_core::config::placeholders;
 use sfha_proto::ErrorCode;
 use sfha_proto::history::HistoryEvent;
 use sfha_proto::status::CheckError;
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 use super::Message;
-use crate::actuators::child::{self, Running};
+use crate::actuators::describe::describe;
 use crate::actuators::fencing::secret::read_pairs;
 use crate::actuators::probes::{http, program};
-
-/// Turns events into sentences: `sfha describe`.
-const CONSOLE: &str = "sfha";
-
-/// Longest sentence, in bytes.
-const MAX_SENTENCE_BYTES: u64 = 4096;
 
 /// Why a call has failed. Displayed as the code in the log, which never contains the URL: it can be a secret.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
@@ -76,8 +67,11 @@ async fn body(hook: &Hook, message: &Message) -> Result<(Vec<u8>, &'static str),
     let Some(template) = hook.body_template.as_ref().map(|template| template.reveal()) else {
         return Ok((json, "application/json"));
     };
-    let sentence =
-        if placeholders::names(template).contains("text") { describe(&json).await? } else { String::new() };
+    let sentence = if placeholders::names(template).contains("text") {
+        describe(&[], &json).await.ok_or(HookError::Describe)?
+    } else {
+        String::new()
+    };
     let text = template::fill(template, |name| match name {
         "text" => sentence.clone(),
         "cluster" => message.cluster.clone(),
@@ -97,26 +91,6 @@ fn field(event: &HistoryEvent, name: &str) -> String {
         Some(serde_json::Value::String(text)) => text,
         Some(other) => other.to_string(),
     }
-}
-
-/// The event as a sentence, in the language of this machine.
-async fn describe(event: &[u8]) -> Result<String, HookError> {
-    let mut command = child::command(sfha_proto::program_path(CONSOLE), None);
-    let language = ["SFHA_LANG", "LC_ALL", "LC_MESSAGES", "LANG"];
-    command
-        .env_remove("LANG")
-        .envs(language.into_iter().filter_map(|name| Some((name, std::env::var_os(name)?))));
-    command.arg("describe").stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
-    let mut running = Running::start(&mut command).map_err(|_| HookError::Describe)?;
-    let (Some(mut stdin), Some(stdout)) = (running.child.stdin.take(), running.child.stdout.take()) else {
-        return Err(CheckError::from("internal").into());
-    };
-    stdin.write_all(event).await.map_err(|_| HookError::Describe)?;
-    drop(stdin);
-    let mut sentence = String::new();
-    stdout.take(MAX_SENTENCE_BYTES).read_to_string(&mut sentence).await.map_err(|_| HookError::Describe)?;
-    let sentence = sentence.trim();
-    if sentence.is_empty() { Err(HookError::Describe) } else { Ok(sentence.to_owned()) }
 }
 
 fn prepare(headers_file: Option<String>, ca_file: Option<String>) -> Result<(Client, HeaderMap), HookError> {

@@ -126,6 +126,14 @@ async fn carry_out(
                 .map(|it| runner.precopied(it))
         }
         Order::Resume { unit } => Project::of(&unit).ok_or(ErrorCode::NotFound)?.resume().await,
+        Order::Move { names, to } => {
+            let (names, to) = (BTreeSet::from_iter(names), Some(cluster_requests::find_node(runtime, &to)?));
+            volume_requests::flush(runtime, None, to, &names).await;
+            // A refusal comes at once.
+            tokio::time::timeout(INTERVAL, runtime.core.move_resources(None, to, names))
+                .await
+                .map_or(Ok(()), |it| it.map(drop))
+        }
         Order::MovePrimary => {
             let params = FailoverParams { names: [name.to_owned()].into(), ..FailoverParams::default() };
             cluster_requests::fail_over(runtime, params).await.map(drop)

@@ -42,6 +42,7 @@ use crate::io::systemd::{COROSYNC, Systemd};
 use crate::io::wireguard::Device;
 use crate::mesh::endpoints::Endpoints;
 use crate::mesh::{self, Followed, LocalConfig, MeshHandle, MeshTask};
+use crate::peers::alerts::Alerts;
 use crate::peers::api::Api;
 use crate::peers::rotation::Rotator;
 use crate::peers::{missed, old_nodes, secrets, server, volumes};
@@ -86,8 +87,15 @@ impl Runtime {
             mut tasks,
         } = engine;
         let node = Arc::new(node);
-        let api =
-            Api { node: Arc::clone(&node), core: core.clone(), mesh: None, corosync, rotator: None, history };
+        let api = Api {
+            node: Arc::clone(&node),
+            core: core.clone(),
+            mesh: None,
+            corosync,
+            rotator: None,
+            history,
+            incidents: watch::Sender::default(),
+        };
         let api = match device {
             Some(device) => start_mesh(api, device, netlink, &systemd, endpoints, notices, &mut tasks),
             None => {
@@ -98,6 +106,7 @@ impl Runtime {
         tasks.spawn(server::serve(SocketAddr::new(own_address(&api.node), MESH_API_PORT), api.clone()));
         tasks.spawn(volumes::relay(api.clone()));
         tasks.spawn(missed::follow(api.clone()));
+        tasks.spawn(Alerts::of(&api).follow());
         tasks.spawn(secrets::follow(api.clone(), systemd.clone()));
         let config = ConfigSync::new(&node, core.clone());
         tasks.spawn(Arc::clone(&config).follow());
@@ -108,6 +117,13 @@ impl Runtime {
         let (learnt, wanted) = watch::channel(compose::Versions::new());
         tasks.spawn(crate::peers::projects::follow(api.clone(), learnt));
         tasks.spawn(crate::peers::images::follow(api.clone(), wanted.clone()));
+        let (proven, proofs) = watch::channel(BTreeMap::new());
+        tasks.spawn(crate::background::proofs::keep(
+            core.clone(),
+            node.paths.proofs(),
+            wanted.clone(),
+            proven,
+        ));
         tasks.spawn(compose::watch_projects(core.watch_state(), wanted, found));
         let (measured, round_trips) = watch::channel(BTreeMap::new());
         tasks.spawn(latency::follow(core.clone(), measured));
@@ -115,6 +131,7 @@ impl Runtime {
             core.clone(),
             leases,
             projects,
+            proofs,
             round_trips,
             node.paths.lib().to_owned(),
             mesh.clone(),
@@ -125,6 +142,7 @@ impl Runtime {
         Ok(Self {
             node,
             core,
+            alerts: Alerts::of(&api),
             mesh: api.mesh,
             config,
             rotator: api.rotator,

@@ -76,7 +76,7 @@ pub fn describe(global: &Global) -> Result<(), Problem> {
     Ok(())
 }
 
-fn unreadable(cause: &str) -> Problem {
+pub fn unreadable(cause: &str) -> Problem {
     Failure::new(ErrorCode::FileInvalid).with("path", "/dev/stdin").with("reason", cause).into()
 }
 

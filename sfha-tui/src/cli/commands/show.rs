@@ -33,7 +33,7 @@ pub fn status(status: &ClusterStatus, paint: Paint) -> String {
     let sections = [
         Some(nodes(status, paint)),
         (!status.vips.is_empty()).then(|| vips(status, paint)),
-        (!status.services.is_empty()).then(|| grouped::services(status, paint)),
+        (!status.services.is_empty()).then(|| grouped::services(status, paint) + &proofs(status, paint)),
         (!status.health.is_empty()).then(|| grouped::health(status, paint)),
     ];
     for section in sections.into_iter().flatten() {
@@ -49,7 +49,7 @@ pub fn unconfigured(paint: Paint) -> String {
 }
 
 fn headline(status: &ClusterStatus, paint: Paint) -> String {
-    let concerns = assess::concerns_in_short(status);
+    let concerns = assess::in_short(&assess::concerns(status));
     if concerns.is_empty() {
         let serving = status.vips.iter().filter(|vip| vip.state == VipState::Active).count();
         let well = t!("all-well", nodes = status.nodes.len(), vips = serving);
@@ -188,6 +188,11 @@ pub fn vips(status: &ClusterStatus, paint: Paint) -> String {
     let waits = status.vips.iter().filter_map(|vip| words::waiting::vip(vip, Timestamp::now()));
     let not_ready = not_ready(status.readiness().take(status.vips.len()));
     or(table, paint, t!("no-vips")) + &warnings(waits.chain(not_ready), paint)
+}
+
+fn proofs(status: &ClusterStatus, paint: Paint) -> String {
+    let lines = words::drill::proofs(&status.services, Timestamp::now());
+    lines.iter().map(|line| format!("{} {line}\n", paint.mark(Tone::Dim))).collect()
 }
 
 /// `sfha service list`

@@ -4,7 +4,9 @@ use super::{App, Kind};
 use crate::text::t;
 
 /// The words of a command, in their order. The first match counts.
-const COMMANDS: [(&str, Kind); 23] = [
+const COMMANDS: [(&str, Kind); 25] = [
+    ("alert test", Kind::AlertTest),
+    ("drill", Kind::Drill),
     ("failover --accept-loss", Kind::AcceptLoss),
     ("failover", Kind::Failover),
     ("firewall", Kind::Firewall),

@@ -1,5 +1,6 @@
 //! What operators ask of a replicated service. The simulation tests its failures.
 
+mod alerts;
 mod neighbours;
 mod operations;
 mod volumes;

@@ -8,11 +8,13 @@ use sfha_proto::status::{
 };
 
 use super::View;
+use crate::agreement::condition::Proof;
 use crate::agreement::ledger::Slot;
 use crate::agreement::message::StandbyUnit;
 use crate::cluster::local::runs::behind;
 use crate::config::resources::Service;
 use crate::ids::NodeId;
+use crate::state::command::rfc3339;
 
 impl View<'_> {
     pub(super) fn service_statuses(&self) -> Vec<ServiceStatus> {
@@ -111,10 +113,20 @@ impl View<'_> {
             behind: behind(self, name).map(named).collect(),
             in_sync: self.in_sync(name),
             folders: service.replicated_folders().to_vec(),
+            proven_on: self
+                .state
+                .nodes
+                .keys()
+                .filter_map(|id| Some((named(*id), rfc3339(self.proof(name, *id)?.at))))
+                .collect(),
             copies: self.copy_statuses(name),
             waits_for: self.waits_for(name),
             waits_until: None,
         }
+    }
+
+    pub(crate) fn proof(&self, service: &str, node: NodeId) -> Option<Proof> {
+        self.local.conditions.condition_of(self, node)?.proofs.get(service).copied()
     }
 
     /// Of the nodes whose failures have not expired.

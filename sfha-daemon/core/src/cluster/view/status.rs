@@ -85,6 +85,7 @@ impl View<'_> {
             outdated: self.membership.excluded.is_outdated(self),
             releasing: self.releasing(),
             operations: self.operations(),
+            alerts: Vec::new(),
             rotating_secrets: (state.secret_waits_for(|id| self.membership.group.is_online(id)))
                 .map(|nodes| nodes.into_iter().map(|id| state.node_name(id)).collect()),
             detection: None,

@@ -66,6 +66,7 @@ impl ClusterState {
         next.check_constraints()?;
         next.stonith.clone_from(&configured.stonith);
         next.providers.clone_from(&configured.providers);
+        next.alerts.clone_from(&configured.alerts);
         next.set_device(configured)?;
         next.adopt_copies(self, false)?;
         next.revision += 1;

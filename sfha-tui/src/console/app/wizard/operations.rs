@@ -21,9 +21,11 @@ use crate::text::words::{Sentence, Tone};
 use crate::text::{format, t};
 use sfha_proto::status::ServiceStatus;
 
+mod alerts;
 mod checks;
 mod confirm;
 mod copies;
+mod drill;
 mod failover;
 mod fence;
 mod init;
@@ -138,6 +140,10 @@ operations! {
         DeviceSet: qdevice::SET,
         DeviceRemove: qdevice::REMOVE,
         Profile: members::PROFILE,
+        Drill: drill::OPERATION,
+        AlertAdd: alerts::ADD,
+        AlertTest: alerts::TEST,
+        AlertRemove: alerts::REMOVE,
     }
     Cluster {
         Start: start::OPERATION,

@@ -38,6 +38,8 @@ pub fn pairs(app: &App, service: &ServiceStatus) -> Vec<Pair> {
     }
     let wear = [words::copies::wear(service), words::conversion::advice(service)];
     pairs.extend(wear.into_iter().flatten().map(|text| (t!("pair-wear"), text, Tone::Plain)));
+    let proofs = words::drill::proofs(std::slice::from_ref(service), app.now);
+    pairs.extend(proofs.into_iter().map(|text| (t!("pair-drill"), text, Tone::Plain)));
     if !service.folders.is_empty() {
         pairs.push((t!("pair-folders"), visible(&service.folders.join(", ")), Tone::Plain));
     }

@@ -83,6 +83,8 @@ fn every_method_that_changes_something_has_a_wizard_or_a_reason() {
         "<do:ServiceRemove><plan>nginx",
         "<do:ServiceRemove>wi<plan>wiki",
         "pi<plan>",
+        "<do:Drill><plan>",
+        "<do:AlertAdd><tab><tab>https://a.example/topic<plan>",
         "<do:Secrets>",
         "<do:Reload>",
         "<do:Leave><plan>node1",

@@ -1,5 +1,7 @@
 //! Operations on real cores, with a fault before and after each of their orders.
 
+mod drill;
+
 use sfha_proto::Failure;
 use sfha_proto::operation::OperationProblem::{self, *};
 use sfha_proto::operation::{OperationStatus, OperationStep, Transfer};
@@ -121,6 +123,13 @@ impl Scene {
             Order::Resume { .. } => {
                 assert!(self.lab.holders("db").is_empty() && self.lab.done.contains(&"2 Release db".into()));
                 self.lab.done.push("resume".into());
+                return Ok(());
+            }
+            Order::Move { names, to } => {
+                let to = self.core().state().node_id(&to);
+                self.lab
+                    .tell(self.core().me(), Event::Move { request, to, names: names.into_iter().collect() });
+                self.lab.settle();
                 return Ok(());
             }
             Order::MovePrimary => Event::Move { request, to: None, names: ["db".into()].into() },

@@ -49,7 +49,7 @@ pub fn resource(app: &App, wizard: &Wizard, name: &str) -> Vec<Sentence> {
 /// The same for a whole server, for which only the concerns of the cluster count.
 pub fn cluster(app: &App, wizard: &Wizard) -> Vec<Sentence> {
     let Some(status) = app.feed.cluster() else { return vec![(Tone::Warn, t!("notice-no-link"))] };
-    let lines = assess::concerns_in_short(status);
+    let lines = assess::in_short(&assess::concerns(status));
     with_verdict(app, wizard, Some(lines.first().map_or(Tone::Good, |(tone, _)| *tone)), lines)
 }
 
