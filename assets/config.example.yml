@@ -369,6 +369,13 @@ access:
   # can have any program run there. Default: root only.
   # write: ["@operators"]
 
+# One message when an incident begins, and one when it is over. This section is
+# the same on all nodes. Make sure that only root can read these URLs.
+# alerts:
+#   language: en
+#   targets:
+#     phone: ntfy+https://ntfy.sh/TOPIC
+
 # Prometheus metrics of this node, at /metrics, on an address with port or on a
 # Unix socket given by its path. Off by default.
 metrics:
@@ -387,7 +394,7 @@ hooks:
     # Timeout of each attempt.
     timeout: 10s
     # Further attempts after a failure.
-    retries: 2
+    retries: 6
     # true: run on every node that sees the event.
     everywhere: false
   - name: chat
