@@ -5,7 +5,7 @@ set -eu
 # shellcheck source-path=SCRIPTDIR
 . "$(dirname -- "$0")/common.sh"
 
-packages='ufw firewalld network-manager needrestart docker.io docker-compose podman runc cloud-init redis-server pgbackrest'
+packages='ufw firewalld network-manager needrestart docker.io docker-compose podman runc cloud-init redis-server pgbackrest exim4-daemon-light'
 folder=$(target_dir)/node-packages
 
 # A node has this machine's packages, so what it lacks changes with them.

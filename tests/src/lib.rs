@@ -23,6 +23,8 @@ pub mod picture;
 #[cfg(feature = "tools")]
 pub mod recipe;
 // The simulation's generator, without compiling the simulation.
+#[cfg(feature = "tools")]
+pub mod inbox;
 #[path = "../sim/src/rng.rs"]
 pub mod rng;
 #[cfg(feature = "tools")]

@@ -7,6 +7,8 @@
 mod absence;
 #[path = "e2e/addresses.rs"]
 mod addresses;
+#[path = "e2e/alerts.rs"]
+mod alerts;
 #[path = "e2e/announce.rs"]
 mod announce;
 #[path = "e2e/applications.rs"]

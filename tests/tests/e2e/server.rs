@@ -1,5 +1,8 @@
 //! The reference server is protected by one command, lives through a year's events, and is given back.
 
+#[path = "server/drill.rs"]
+mod drill;
+
 use sfha_proto::protect::{LeftKind, ProtectPlan};
 use sfha_tests::cluster::MAX_WAIT;
 use sfha_tests::lab::{PLAIN_FOLDER, wait_until};
@@ -211,7 +214,7 @@ fn images_of_a_registry_and_a_joined_container_follow_on_debian_13() {
     server.cluster.node(2).write_file("/root/registry.yml", &registry).unwrap();
     run(2, "systemd-run --unit registry docker-registry serve /root/registry.yml");
     run(0, &format!("registry={REGISTRY}\n{}", include_str!("../../applications/server/registry.sh")));
-    run(0, "sfha protect --size 256M");
+    run(0, "sfha protect --size 512M");
     wait_until("a warning", 3 * MAX_WAIT, || run(2, "sfha status").contains("is published on 10.77.0.1"))
         .unwrap();
     run(0, "sed -i s/10.77.0.1:// /srv/vpn/compose.yaml; sfha service restart vpn; sfha status --wait 2m");

@@ -1,0 +1,103 @@
+//! Alerts reach each kind of target, also late and without their writer, and their URLs stay secret.
+
+use std::time::Duration;
+
+use sfha_proto::alert::AlertsTested;
+use sfha_tests::cluster::{Cluster, MAX_WAIT, install_in};
+use sfha_tests::inbox::{INBOX, Inbox};
+use sfha_tests::lab::{LabOptions, wait_until};
+
+use crate::common::{rounds, stays};
+
+fn run(cluster: &Cluster, node: usize, script: &str) -> String {
+    let script = format!("export SFHA_LANG=en; exec 2>&1; {script}");
+    cluster.node(node).exec_within(4 * MAX_WAIT, &["sh", "-ec", &script]).unwrap().ok().unwrap()
+}
+
+#[test]
+fn each_node_reaches_each_kind_of_target_and_no_url_is_shown() {
+    let cluster = &Cluster::formed("targets", 3).unwrap();
+    let inbox = Inbox::open(cluster.lab()).unwrap();
+    install_in(cluster.node(2), "exim4-daemon-light").unwrap();
+    run(cluster, 2, include_str!("../../applications/mail.sh"));
+    for node in cluster.all() {
+        run(cluster, node, "echo 10.77.0.3 mail.test >>/etc/hosts; chmod 644 /etc/sfha/config.yml");
+    }
+    for scheme in ["smtp", "smtps"] {
+        run(
+            cluster,
+            0,
+            &format!(
+                "echo '{scheme}://me%40home.test:hunter2%2F@mail.test?to=you@home.test' | sfha alert add {scheme}"
+            ),
+        );
+    }
+    assert!(run(cluster, 0, "! sfha alert test").contains("certificate"));
+    assert!(run(cluster, 0, "! sfha status --exit-code").contains("Alerts do not reach smtp"));
+
+    let authority = cluster.node(2).read_file("/etc/exim4/ca.crt").unwrap();
+    for node in cluster.all() {
+        run(cluster, node, &format!("echo '{authority}' >>/etc/ssl/certs/ca-certificates.crt"));
+    }
+    for kind in ["ntfy", "slack", "telegram", "heartbeat"] {
+        run(
+            cluster,
+            1,
+            &format!("sfha alert add {kind} '{kind}+http://{INBOX}/{kind}/hunter2/sendMessage?chat_id=1'"),
+        );
+    }
+    wait_until("a heartbeat", MAX_WAIT, || !inbox.take("/heartbeat").is_empty()).unwrap();
+    assert_eq!(cluster.ask::<AlertsTested>(2, &["alert", "test"]).unwrap().results.len(), 18);
+    for path in ["/ntfy", "/slack", "/telegram"] {
+        let bodies = inbox.take(path).concat();
+        assert!((1..=3).all(|node| bodies.contains(&format!("node{node} can send you"))), "{bodies}");
+    }
+    assert_eq!(run(cluster, 2, "grep -rl 'Test message from' /var/spool/exim4/input | wc -l"), "6\n");
+
+    run(
+        cluster,
+        0,
+        "sfha status --wait 10s; sfha config-export >/root/shared.yml; sfha apply /root/shared.yml; sfha alert test smtp",
+    );
+    run(cluster, 0, "sfha alert add smtp 'smtp://me:hunter2@mail.test?to=you@home.test'");
+    assert!(run(cluster, 0, "! sfha alert test smtp").contains("refuses the user or the password"));
+    let shown = "for it in status history 'alert list' config-export config-check; do sfha $it --json; done; journalctl -u sfha
+        sfha report /root/report.tar.gz; tar -xOf /root/report.tar.gz; stat -c mode=%a /etc/sfha/config.yml";
+    let shown = run(cluster, 0, shown);
+    assert!(!shown.contains("hunter2") && shown.ends_with("mode=640\n"), "{shown}");
+}
+
+#[test]
+fn a_message_outlasts_its_receiver_its_writer_and_a_restart() {
+    let cluster = &Cluster::fresh(LabOptions::unique("outbox")).unwrap();
+    let inbox = Inbox::open(cluster.lab()).unwrap();
+    cluster.join(1, &cluster.init(0).unwrap().token).unwrap();
+    run(
+        cluster,
+        0,
+        &format!("sfha alert add ops http://{}/json", INBOX.replace("10.77.0.250", "inbox.test")),
+    );
+    cluster.join(2, &cluster.token(0).unwrap().token).unwrap();
+    run(cluster, 2, "sfha status --wait 30s; sleep 2");
+
+    let shows = |text: &str| {
+        wait_until(text, 6 * MAX_WAIT, || run(cluster, 2, "sfha status || true").contains(text)).unwrap()
+    };
+    cluster.node(1).cut().unwrap();
+    shows("Messages waiting: 1");
+    cluster.node(0).cut().unwrap();
+    inbox.refuse(Some("429 Too Many Requests\r\nRetry-After: 7"));
+    run(cluster, 2, "echo 10.77.0.250 inbox.test >>/etc/hosts; systemctl restart sfha");
+    shows("429");
+    let away = Duration::from_secs(rounds("SFHA_AWAY_SECONDS", 1) as u64);
+    stays("the receiver is away", away, || inbox.take("/").is_empty());
+
+    inbox.refuse(None);
+    assert!(inbox.next_message().unwrap().contains("Incident: loss of node2"));
+    assert!(inbox.next_message().unwrap().contains("Incident: loss of quorum"));
+    [0, 1].into_iter().for_each(|node| drop(cluster.node(node).boot().unwrap()));
+    let ends = [(); 2].map(|()| inbox.next_message().unwrap()).concat();
+    assert!(ends.contains("Resolved: loss of node2") && ends.contains("Resolved: loss of quorum"));
+    shows("All OK");
+    assert!(run(cluster, 0, "sfha alert remove ops; sfha alert list").contains("no target"));
+}

@@ -1,0 +1,114 @@
+//! Alerts and drills on the reference server.
+
+use sfha_proto::drill::DrillReport;
+use sfha_tests::inbox::{INBOX, Inbox};
+
+use super::*;
+
+fn protected(label: &str, preparation: &str) -> (Scene, Inbox) {
+    let scene = Scene::new(label);
+    let inbox = Inbox::open(scene.server.cluster.lab()).unwrap();
+    (0..2).for_each(|node| drop(scene.run_on(node, preparation)));
+    scene.run(&format!(
+        "sfha alert add ops http://{INBOX}/json; sfha protect --size 512M --exclude /mnt/films"
+    ));
+    scene.wait_all_ok();
+    (scene, inbox)
+}
+
+#[test]
+fn planned_work_sends_nothing_and_a_power_cut_two_messages_on_debian_13() {
+    let (mut scene, inbox) = protected("told", "true");
+    scene.wait_for(2, "sfha status | grep 'Not yet proven on node2'");
+    assert!(scene.run("sfha drill --dry-run").contains("Expect 2 interruptions"));
+    scene.write(ADDRESS, "drill.");
+    let report: DrillReport =
+        serde_json::from_str(&scene.run_on(2, "sfha drill --json 2>/dev/null")).unwrap();
+    assert!(report.worked && report.trials.len() == 1 && report.trials[0].down_ms > 0);
+    scene.wait_all_ok();
+    assert!(
+        scene.server.cluster.status(2).unwrap().services.iter().all(|it| it.proven_on.contains_key("node2"))
+    );
+    scene.survives_a_new_version_without_its_proof();
+
+    for node in [2, 1, 0] {
+        scene.run_on(node, "sfha standby");
+        scene.server.cluster.node(node).shutdown().unwrap();
+        std::thread::sleep(MAX_WAIT / 3);
+        scene.server.cluster.boot_operational(node, MAX_WAIT).unwrap();
+        scene.run_on(node, "sfha unstandby; sfha status --wait 3m");
+    }
+    assert!(
+        scene.server.cluster.status(2).unwrap().services.iter().all(|it| it.proven_on.contains_key("node1"))
+    );
+
+    let begun = std::time::Instant::now();
+    scene.server.cluster.node(1).cut().unwrap();
+    let message = inbox.next_message().unwrap();
+    println!("the alert took {:?}", begun.elapsed());
+    assert!(message.contains("Incident: loss of node2") && message.contains("from node2 to node1"));
+    scene.server.cluster.boot_after_power_cut(1).unwrap();
+    assert!(inbox.next_message().unwrap().contains("Resolved: loss of node2"));
+    scene.wait_all_ok();
+    crate::common::stays("no further message", MAX_WAIT, || inbox.take("/").is_empty());
+}
+
+impl Scene {
+    fn survives_a_new_version_without_its_proof(&mut self) {
+        self.run(
+            "cd /srv/blog; echo ENV VERSION=2 >>Dockerfile; docker-compose build; sfha service restart blog",
+        );
+        self.version = 2;
+        self.wait_for(2, "sfha status | grep 'Not yet proven on node2: blog\\.'");
+        self.wait_all_ok();
+    }
+}
+
+/// An eighth project, which needs things of its host.
+const PICKY: &str = r#"mknod /dev/stick c 1 3; mkdir /etc/picky; cd /etc/picky; touch licence key index.html
+    [ -d /srv/db ] || exit 0; mkdir /srv/picky; cd /srv/picky
+    echo 'services: {picky: {image: base, init: true, restart: always, ports: ["8081:80"], devices: [/dev/stick],
+        volumes: ["/etc/picky:/host:ro"], command: [sh, -c, "cat /host/licence && httpd -f -h /host"],
+        healthcheck: {test: cat /host/key, interval: 2s}}}' >compose.yaml; docker-compose up --detach"#;
+
+/// What breaks the standby, what mends it, and what the report says.
+const FAULTS: [(&str, &str, &str); 5] = [
+    ("systemd-run --unit squatter busybox httpd -f -p 443", "systemctl stop squatter", "in use"),
+    ("rm /dev/stick", "mknod /dev/stick c 1 3", "/dev/stick"),
+    ("rm /etc/picky/licence", "touch /etc/picky/licence", "picky has failed"),
+    ("rm /etc/picky/key", "touch /etc/picky/key", "unhealthy"),
+    ("rm /etc/picky/index.html", "touch /etc/picky/index.html", "health check"),
+];
+
+#[test]
+fn a_drill_finds_five_faults_and_survives_its_client_and_a_power_cut_on_debian_13() {
+    let (mut scene, inbox) = protected("drill", PICKY);
+    scene.run("sfha service set picky --check http://127.0.0.1:8081/");
+    for block in include_str!("../../../../docs/en/drill.md").split("```") {
+        if let Some((path, text)) = block.strip_prefix("ini\n# ").and_then(|it| it.split_once('\n')) {
+            scene.server.cluster.node(2).write_file(path, text).unwrap();
+        }
+    }
+    for (fault, remedy, reason) in FAULTS {
+        scene.run_on(1, fault);
+        scene.wait_all_ok();
+        scene.write(ADDRESS, "fault.");
+        let by_timer = "systemctl enable --now sfha-drill.timer; systemctl start sfha-drill || journalctl -I -u sfha-drill";
+        assert!(
+            scene.run_on(2, if fault == FAULTS[0].0 { by_timer } else { "! sfha drill" }).contains(reason)
+        );
+        scene.answers();
+        let message = inbox.next_message().unwrap();
+        assert!(message.contains("failed drill") && message.contains(reason));
+        scene.run_on(1, &format!("{remedy}; sfha service cleanup proxy; sfha service cleanup picky"));
+    }
+
+    // The first node coordinates, and is the group's home.
+    scene.run("! timeout --signal INT 3 sfha drill");
+    scene.wait_for(2, "sfha status | grep 'keep working on node2'");
+    scene.write(ADDRESS, "away.");
+    scene.server.cluster.node(0).cut().unwrap();
+    scene.server.cluster.boot_after_power_cut(0).unwrap();
+    scene.wait_all_ok();
+    assert!(scene.server.cluster.status(2).unwrap().operations.iter().all(|it| it.problem.is_none()));
+}
