@@ -73,6 +73,7 @@ service-container = { $problem ->
         [restarting] container { $name } is restarting
        *[unhealthy] container { $name } is unhealthy
     }
+project-no-symlink = this path has to be a symbolic link to
 project-data-elsewhere = this folder is not replicated; sfha service set --local-data starts without its files, which are on
 project-no-docker = Docker does not answer
 project-no-compose = cannot run Compose
@@ -1492,7 +1493,7 @@ not-ready-remedy = { $reason ->
         [no-room] Free space on Docker's disk there; see: docker system df
         [no-network] sfha creates it once the project runs. If it stays missing, free its subnet on that node, and stop the containers that use a network of that name.
         [no-volume] Create it there, with the same options: docker volume create { $name }
-        [no-path] Copy it to that node. An arrow stands for a symbolic link: create it with ln -s.
+        [no-path] Copy it to that node.
         [no-address] Remove that address from “ports” in the Compose file, and restart the service.
         [other-docker-root] Docker has another data-root there, with other files in a volume of that name. Move these files away.
         [name-taken] Set another COMPOSE_PROJECT_NAME in the .env file of one of them.
@@ -1517,6 +1518,7 @@ not-ready-remedy = { $reason ->
            *[other] Fix the cause, then run: sfha service cleanup { $name }
         }
     }
+remedy-symlink = On that node, move away whatever has that name, and run: { $command }
 lacks-interface = no interface { $name }
 lacks-provider = calls to the provider fail
 lacks-unit = { $name } missing or masked

@@ -75,6 +75,7 @@ service-container = { $problem ->
         [restarting] conteneur { $name } en cours de redémarrage
        *[unhealthy] contrôle de santé du conteneur { $name } en échec
     }
+project-no-symlink = ce chemin doit être un lien symbolique vers
 project-data-elsewhere = ce dossier n’est pas répliqué ; sfha service set --local-data démarre sans ses fichiers, qui sont sur
 project-no-docker = Docker ne répond pas
 project-no-compose = impossible de lancer Compose
@@ -1505,7 +1506,7 @@ not-ready-remedy = { $reason ->
         [no-room] Libérez de la place sur le disque de Docker ; voir : docker system df
         [no-network] sfha le crée dès que le projet tourne. S’il manque toujours, libérez son sous-réseau sur ce nœud, et arrêtez les conteneurs qui utilisent un réseau de ce nom.
         [no-volume] Créez-le sur ce nœud, avec les mêmes options : docker volume create { $name }
-        [no-path] Copiez-le sur ce nœud. Une flèche désigne un lien symbolique : créez-le avec ln -s.
+        [no-path] Copiez-le sur ce nœud.
         [no-address] Retirez cette adresse de « ports » dans le fichier Compose, puis redémarrez le service.
         [other-docker-root] Docker y a un autre data-root, avec d’autres fichiers dans un volume du même nom. Déplacez ces fichiers.
         [name-taken] Donnez un autre COMPOSE_PROJECT_NAME dans le fichier .env de l’un des deux.
@@ -1530,6 +1531,7 @@ not-ready-remedy = { $reason ->
            *[other] Corrigez la cause, puis lancez : sfha service cleanup { $name }
         }
     }
+remedy-symlink = Sur ce nœud, déplacez ce qui porte déjà ce nom, puis lancez : { $command }
 lacks-interface = pas d’interface { $name }
 lacks-provider = appels à l’hébergeur en échec
 lacks-unit = unité { $name } absente ou masquée

@@ -79,6 +79,8 @@ codes! {
         NoVolume = "no-volume",
         /// A file or folder that the project reads is missing.
         NoPath = "no-path",
+        /// A symbolic link into a replicated folder is missing, as `PATH -> TARGET`.
+        NoSymlink = "no-symlink",
         /// The project publishes a port on that address, which is neither the node's nor a VIP.
         NoAddress = "no-address",
         /// Its Docker would not find a volume in that replicated folder.

@@ -460,6 +460,7 @@ crate::code::codes! {
         Replaced = "replaced without sfha",
         Removed = "removed",
         DataElsewhere = "this folder is not replicated, and its files are on",
+        NoSymlink = "this path has to be a symbolic link to",
     }
 }
 

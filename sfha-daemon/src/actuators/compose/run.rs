@@ -105,7 +105,7 @@ impl Project {
             unreplicated::claim(
                 file,
                 &left,
-                surroundings.links.keys(),
+                &surroundings.links,
                 &nix::unistd::gethostname()?.to_string_lossy(),
                 settings.local_data,
             )?;

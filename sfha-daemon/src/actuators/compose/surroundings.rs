@@ -49,7 +49,7 @@ impl Surroundings {
         if let Some((path, real)) =
             self.links.iter().find(|(path, real)| mounts::resolved(path) != mounts::resolved(real))
         {
-            return Some((Obstacle::NoPath, format!("{path} -> {real}")));
+            return Some((Obstacle::NoSymlink, format!("{path} -> {real}")));
         }
         let mut other = self
             .files
@@ -86,6 +86,6 @@ mod tests {
         assert_eq!(holder.difference(&files), None);
 
         fs::remove_file(&link).unwrap();
-        assert_eq!(holder.difference(&[]), Some((Obstacle::NoPath, format!("{link} -> {}", at("app")))));
+        assert_eq!(holder.difference(&[]), Some((Obstacle::NoSymlink, format!("{link} -> {}", at("app")))));
     }
 }

@@ -13,6 +13,7 @@ use sfha_drivers::volume::is_data_elsewhere;
 use sfha_proto::status::ProjectFailure;
 
 use super::data::is_of_node;
+use super::mounts::resolved;
 use crate::storage::files;
 
 /// The host on which a path was used last.
@@ -20,17 +21,17 @@ use crate::storage::files;
 #[serde(untagged)]
 enum Claim {
     Folder(String),
-    Link { link_on: String },
+    Link { link_on: String, to: String },
 }
 
 /// Notes that the project runs with the `folders` of this host. It fails if this host has nothing in a folder that another
 /// one has used, unless each node is meant to have its own `local_data`.
 ///
-/// The `links` lead into the volume on this host. A host that lacks one would have an empty folder in its place, which `local_data` does not excuse.
-pub fn claim<'a>(
+/// The `links` lead into the volume on this host. A host that lacks one would have other files in its place, or none, which `local_data` does not excuse.
+pub fn claim(
     file: &Path,
     folders: &[String],
-    links: impl IntoIterator<Item = &'a String>,
+    links: &BTreeMap<String, String>,
     host: &str,
     local_data: bool,
 ) -> Result<()> {
@@ -38,16 +39,27 @@ pub fn claim<'a>(
         Err(error) if error.kind() == ErrorKind::NotFound => BTreeMap::new(),
         read => serde_json::from_slice(&read?)?,
     };
-    let is_meant = |folder: &String| local_data && !matches!(noted.get(folder), Some(Claim::Link { .. }));
-    let folders = folders.iter().filter(|it| it.starts_with('/') && !is_of_node(it) && !is_meant(it));
+    let folders = folders.iter().filter(|it| it.starts_with('/') && !is_of_node(it) && !local_data);
     let mut claimed =
         BTreeMap::from_iter(folders.map(|folder| (folder.clone(), Claim::Folder(host.to_owned()))));
-    for (folder, Claim::Folder(other) | Claim::Link { link_on: other }) in &noted {
-        if claimed.contains_key(folder) && is_data_elsewhere(other, host, || has_nothing(folder)) {
-            bail!("{folder}: {}: {other}", ProjectFailure::DataElsewhere);
+    for (path, claim) in &noted {
+        match claim {
+            Claim::Folder(other)
+                if claimed.contains_key(path) && is_data_elsewhere(other, host, || has_nothing(path)) =>
+            {
+                bail!("{path}: {}: {other}", ProjectFailure::DataElsewhere);
+            }
+            Claim::Link { link_on, to } if link_on != host && resolved(path) != resolved(to) => {
+                bail!("{path}: {}: {to}", ProjectFailure::NoSymlink);
+            }
+            _ => {}
         }
     }
-    claimed.extend(links.into_iter().map(|link| (link.clone(), Claim::Link { link_on: host.to_owned() })));
+    claimed.extend(
+        links
+            .iter()
+            .map(|(link, to)| (link.clone(), Claim::Link { link_on: host.to_owned(), to: to.clone() })),
+    );
     // A full volume must not keep the project from starting.
     if claimed != noted
         && let Err(failure) = files::write_atomic(file, &serde_json::to_vec(&claimed)?, 0o600)
@@ -70,8 +82,9 @@ mod tests {
     fn only_the_first_host_starts_on_an_empty_folder_unless_that_is_meant() {
         let root = tempfile::tempdir().unwrap();
         let (file, folder) = (root.path().join("hosts"), root.path().join("uploads"));
-        let starts =
-            |host, local_data| claim(&file, &[folder.display().to_string()], [], host, local_data).is_ok();
+        let starts = |host, local_data| {
+            claim(&file, &[folder.display().to_string()], &[].into(), host, local_data).is_ok()
+        };
         assert!(starts("a", false) && !starts("b", false));
         fs::create_dir(&folder).unwrap();
         assert!(!starts("b", false) && starts("a", false));
@@ -81,13 +94,18 @@ mod tests {
     }
 
     #[test]
-    fn a_host_that_lacks_a_link_into_the_volume_does_not_start_on_an_empty_folder() {
+    fn a_host_that_lacks_a_link_into_the_volume_does_not_start_on_another_folder() {
         let root = tempfile::tempdir().unwrap();
-        let (file, link) = (root.path().join("hosts"), [root.path().join("data").display().to_string()]);
-        claim(&file, &[], &link, "a", false).unwrap();
+        let [file, link, real] =
+            ["hosts", "data", "real"].map(|it| root.path().join(it).display().to_string());
+        let links = [(link.clone(), real.clone())].into();
+        claim(file.as_ref(), &[], &links, "a", false).unwrap();
+        fs::create_dir_all(format!("{link}/stale")).unwrap();
         for local_data in [false, true] {
-            assert!(claim(&file, &link, [], "b", local_data).is_err());
+            assert!(claim(file.as_ref(), std::slice::from_ref(&link), &[].into(), "b", local_data).is_err());
         }
-        claim(&file, &[], &link, "b", false).unwrap();
+        fs::rename(&link, &real).unwrap();
+        std::os::unix::fs::symlink(real, link).unwrap();
+        claim(file.as_ref(), &[], &links, "b", false).unwrap();
     }
 }

@@ -18,6 +18,7 @@ pub fn reason(text: &str) -> String {
         ProjectFailure::Replaced => t!("project-replaced"),
         ProjectFailure::Removed => t!("project-removed"),
         ProjectFailure::DataElsewhere => t!("project-data-elsewhere"),
+        ProjectFailure::NoSymlink => t!("project-no-symlink"),
         ProjectFailure::Other(text) => text,
     };
     Vec::from_iter(text.split(": ").map(part)).join(": ")

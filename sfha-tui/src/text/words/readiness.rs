@@ -40,7 +40,7 @@ pub fn why(reason: &Obstacle, name: Option<&str>) -> String {
         Obstacle::NoRoom => t!("lacks-room", name = visible(subject)),
         Obstacle::NoNetwork => t!("lacks-network", name = visible(subject)),
         Obstacle::NoVolume => t!("lacks-volume", name = visible(subject)),
-        Obstacle::NoPath => t!("lacks-path", name = visible(subject)),
+        Obstacle::NoPath | Obstacle::NoSymlink => t!("lacks-path", name = visible(subject)),
         Obstacle::NoAddress => t!("lacks-address", name = visible(subject)),
         Obstacle::OtherDockerRoot => t!("lacks-other-docker-root", name = visible(subject)),
         Obstacle::NameTaken => t!("lacks-name", name = subject),
@@ -59,6 +59,11 @@ pub fn why(reason: &Obstacle, name: Option<&str>) -> String {
 }
 
 pub fn remedy(reason: &Obstacle, name: Option<&str>) -> String {
+    if let (Obstacle::NoSymlink, Some((link, target))) = (reason, name.and_then(|it| it.split_once(" -> "))) {
+        let parent = link.trim_end_matches(|c| c != '/');
+        let [parent, link, target] = [parent, link, target].map(|it| visible(&it.replace('\'', r"'\''")));
+        return t!("remedy-symlink", command = format!("mkdir -p '{parent}' && ln -sT '{target}' '{link}'"));
+    }
     t!("not-ready-remedy", reason = reason.as_str(), name = name.unwrap_or("no-value"))
 }
 
