@@ -100,6 +100,8 @@ pub enum Health {
 pub struct HostConfig {
     #[serde(default)]
     pub cgroup_parent: String,
+    #[serde(default)]
+    pub network_mode: String,
     restart_policy: RestartPolicy,
     #[serde(default)]
     port_bindings: Value,

@@ -11,7 +11,7 @@ pinned=$(docker inspect --format '{{index .RepoDigests 0}}' "$registry/app")
 sh /root/publish 1
 mkdir /srv/vpn /srv/app
 cd /srv/vpn
-echo "services: {vpn: {image: '$pinned', container_name: vpn, init: true, command: httpd -f -p 81, ports: ['10.77.0.1:8080:80']}}" >compose.yaml
+echo "services: {vpn: {image: '$pinned', container_name: vpn, restart: always, init: true, command: httpd -f -p 81, ports: ['10.77.0.1:8080:80']}}" >compose.yaml
 docker compose up --detach
 cd /srv/app
 echo "services: {app: {image: '$registry/app', init: true, command: httpd -f, network_mode: 'container:vpn'}}" >compose.yaml

@@ -236,4 +236,6 @@ fn images_of_a_registry_and_a_joined_container_follow_on_debian_13() {
     server.cluster.node(0).cut().unwrap();
     let ask = format!("busybox timeout 2 busybox wget -qO- http://{ADDRESS}:8080/version || true");
     wait_until("version 2", 3 * MAX_WAIT, || run(2, &ask).trim() == "2").unwrap();
+    run(1, "sleep 5; docker restart vpn");
+    wait_until("the new network", MAX_WAIT, || run(2, &ask).trim() == "2").unwrap();
 }

@@ -76,6 +76,8 @@ pub enum Observation {
     },
     /// A client of Docker has caused that end.
     StoppedByOperator,
+    /// sfha has stopped it, so that it joins the new network of another container.
+    LostNetwork,
     Restarted,
 }
 
@@ -142,6 +144,7 @@ impl Supervision {
                     *until += OPERATOR_PAUSE;
                 }
             }
+            Observation::LostNetwork => self.life = Life::Pausing { until: now },
             Observation::Restarted => self.life = Life::Running { since: now },
         }
         Ok(())

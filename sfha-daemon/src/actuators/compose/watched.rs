@@ -25,6 +25,8 @@ pub struct Watched {
     /// sfha has run its check with success, ahead of Docker.
     has_passed_early: bool,
     inspected: Instant,
+    /// The main process of the container whose network it shares.
+    network_owner: Option<u32>,
 }
 
 impl Watched {
@@ -35,6 +37,7 @@ impl Watched {
             supervision: Supervision::new(Policy::of(service), has_passed, now),
             has_passed_early: false,
             inspected: now,
+            network_owner: None,
         }
     }
 
@@ -75,6 +78,7 @@ impl Watched {
             Life::Running { .. } if project.has_in_slice(&self.container) == Some(true) => {
                 self.observe(Observation::Runs, limit)?;
                 self.judge_health(limit).await?;
+                self.follow_network(limit).await?;
             }
             Life::Running { since } => {
                 self.inspect().await?;
@@ -111,6 +115,28 @@ impl Watched {
                 self.inspect().await?;
             }
             Life::Pausing { .. } | Life::Done => {}
+        }
+        Ok(())
+    }
+
+    /// A container that restarts gets a new network. Docker leaves those that have joined it in the old one, without any interface.
+    async fn follow_network(&mut self, limit: Duration) -> Result<()> {
+        let Some(name) = self.container.host_config.network_mode.strip_prefix("container:") else {
+            return Ok(());
+        };
+        let network = |pid: u32| std::fs::read_link(format!("/proc/{pid}/ns/net")).ok();
+        if self.network_owner.is_some_and(|pid| network(pid).is_some()) {
+            return Ok(());
+        }
+        let Ok(Some(owner)) = docker::container(name).await else { return Ok(()) };
+        self.network_owner = Some(owner.state.pid);
+        if network(owner.state.pid)
+            .zip(network(self.container.state.pid))
+            .is_some_and(|(new, own)| new != own)
+        {
+            info!(service = self.container.service(), "restarting a container that has lost its network");
+            docker::stop(&self.container.id, limit).await?;
+            self.observe(Observation::LostNetwork, limit)?;
         }
         Ok(())
     }
