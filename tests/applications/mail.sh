@@ -16,13 +16,17 @@ daemon_smtp_ports = 465 : 587
 tls_on_connect_ports = 465
 tls_certificate = /etc/exim4/mail.crt
 tls_privatekey = /etc/exim4/mail.key
-acl_smtp_rcpt = accept authenticated = *
+acl_smtp_rcpt = recipient
 auth_advertise_hosts = ${if def:tls_in_cipher {*}{}}
 queue_only
 keep_environment =
+begin acl
+recipient:
+  accept authenticated = *
+    local_parts = you
 begin authenticators
 PLAIN:
   driver = plaintext
   server_condition = ${if eq{$auth2 $auth3}{me@home.test hunter2/}}
 END
-systemd-run --unit mail --property Type=forking exim4 -bd
+systemd-run --unit mail exim4 -bdf

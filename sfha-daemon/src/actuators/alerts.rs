@@ -30,13 +30,22 @@ pub struct NotSent {
     pub error: CheckError,
     /// The receiver asks for this pause.
     pub pause: Duration,
-    /// It refuses this message, and may take the next one.
-    pub is_rejected: bool,
+    pub extent: Extent,
+}
+
+/// What a failure is about.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Extent {
+    Target,
+    /// The receiver may take the next one.
+    Message,
+    /// The others have the message, so it is not sent again.
+    SomeRecipients,
 }
 
 impl From<CheckError> for NotSent {
     fn from(error: CheckError) -> Self {
-        Self { error, pause: Duration::ZERO, is_rejected: false }
+        Self { error, pause: Duration::ZERO, extent: Extent::Target }
     }
 }
 
@@ -140,7 +149,7 @@ async fn call(request: RequestBuilder) -> Result<(), NotSent> {
     Err(NotSent {
         error: CheckError::Other(format!("status-{}", status.as_u16())),
         pause: Duration::from_secs(seconds.unwrap_or(0).min(MAX_RETRY_AFTER_S)),
-        is_rejected: matches!(status.as_u16(), 400 | 413 | 422),
+        extent: if matches!(status.as_u16(), 400 | 413 | 422) { Extent::Message } else { Extent::Target },
     })
 }
 

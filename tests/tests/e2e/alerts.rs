@@ -61,6 +61,13 @@ fn each_node_reaches_each_kind_of_target_and_no_url_is_shown() {
     );
     run(cluster, 0, "sfha alert add smtp 'smtp://me:hunter2@mail.test?to=you@home.test'");
     assert!(run(cluster, 0, "! sfha alert test smtp").contains("refuses the user or the password"));
+    run(
+        cluster,
+        0,
+        "sfha alert add smtp 'smtp://me%40home.test:hunter2%2F@mail.test?to=gone@home.test,you@home.test'",
+    );
+    assert!(run(cluster, 0, "! sfha alert test smtp").contains("a recipient"));
+    assert_eq!(run(cluster, 2, "exim4 -bpc"), "12\n");
     let shown = "for it in status history 'alert list' config-export config-check; do sfha $it --json; done; journalctl -u sfha
         sfha report /root/report.tar.gz; tar -xOf /root/report.tar.gz; stat -c mode=%a /etc/sfha/config.yml";
     let shown = run(cluster, 0, shown);
@@ -95,7 +102,9 @@ fn a_message_outlasts_its_receiver_its_writer_and_a_restart() {
     inbox.refuse(None);
     assert!(inbox.next_message().unwrap().contains("Incident: loss of node2"));
     assert!(inbox.next_message().unwrap().contains("Incident: loss of quorum"));
-    [0, 1].into_iter().for_each(|node| drop(cluster.node(node).boot().unwrap()));
+    for node in [0, 1] {
+        cluster.node(node).boot().unwrap();
+    }
     let ends = [(); 2].map(|()| inbox.next_message().unwrap()).concat();
     assert!(ends.contains("Resolved: loss of node2") && ends.contains("Resolved: loss of quorum"));
     shows("All OK");

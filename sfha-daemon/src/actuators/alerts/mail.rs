@@ -4,15 +4,17 @@ use std::error::Error as _;
 use std::io;
 
 use lettre::Transport as _;
+use lettre::address::Envelope;
 use lettre::message::header::ContentType;
 use lettre::transport::smtp::client::{self, TlsParameters};
+use lettre::transport::smtp::extension::ClientId;
 use lettre::transport::smtp::{self, SmtpTransport};
 use sfha_config::alerts::{Mail, Tls};
 use sfha_core::alerts::Message;
 use sfha_proto::status::CheckError;
 use tokio::sync::oneshot;
 
-use super::{NotSent, TIMEOUT};
+use super::{Extent, NotSent, TIMEOUT};
 use crate::actuators::probes::http::known_cause;
 
 /// The daemon's memory is locked.
@@ -25,7 +27,7 @@ pub async fn send(server: Mail, message: Message) -> Result<(), NotSent> {
     let (sender, sent) = oneshot::channel();
     let thread = std::thread::Builder::new().name("mail".to_owned()).stack_size(STACK_BYTES);
     thread.spawn(move || drop(sender.send(deliver(server, &mail)))).map_err(|_| CheckError::Killed)?;
-    sent.await.map_err(|_| CheckError::Killed)?.map_err(|error| not_sent(&error))
+    sent.await.map_err(|_| CheckError::Killed)?
 }
 
 fn compose(server: &Mail, message: Message) -> Option<lettre::Message> {
@@ -38,7 +40,21 @@ fn compose(server: &Mail, message: Message) -> Option<lettre::Message> {
     mail.subject(message.title).header(ContentType::TEXT_PLAIN).body(message.text).ok()
 }
 
-fn deliver(server: Mail, mail: &lettre::Message) -> Result<(), smtp::Error> {
+/// One address that no longer exists must not keep the mail from the others.
+fn deliver(server: Mail, mail: &lettre::Message) -> Result<(), NotSent> {
+    let (transport, all) = (transport(server).map_err(|error| not_sent(&error))?, mail.envelope());
+    let Err(mut failed) = transport.send(mail).map_err(|error| not_sent(&error)) else { return Ok(()) };
+    if failed.extent == Extent::Message && all.to().len() > 1 {
+        for one in all.to().iter().flat_map(|to| Envelope::new(all.from().cloned(), vec![to.clone()])) {
+            if transport.send_raw(&one, &mail.formatted()).is_ok() {
+                failed.extent = Extent::SomeRecipients;
+            }
+        }
+    }
+    Err(failed)
+}
+
+fn transport(server: Mail) -> Result<SmtpTransport, smtp::Error> {
     let tls = match server.tls {
         Tls::FromTheStart => client::Tls::Wrapper(TlsParameters::new(server.host.clone())?),
         Tls::Start => client::Tls::Required(TlsParameters::new(server.host.clone())?),
@@ -49,7 +65,15 @@ fn deliver(server: Mail, mail: &lettre::Message) -> Result<(), smtp::Error> {
     if let Some((user, password)) = server.login {
         transport = transport.credentials((user, password.reveal()).into());
     }
-    transport.build().send(mail).map(drop)
+    // Some relays refuse the default, which is the loopback address. Others refuse a name without a domain.
+    if let Some(name) = nix::unistd::gethostname().ok().and_then(|it| it.into_string().ok()) {
+        transport = transport.hello_name(ClientId::Domain(if name.contains('.') {
+            name
+        } else {
+            name + ".internal"
+        }));
+    }
+    Ok(transport.build())
 }
 
 fn not_sent(error: &smtp::Error) -> NotSent {
@@ -61,5 +85,6 @@ fn not_sent(error: &smtp::Error) -> NotSent {
         None if error.source().is_some_and(|it| it.is::<io::Error>()) => CheckError::Unreachable,
         None => CheckError::Answer,
     };
-    NotSent { is_rejected: error.status().is_some_and(|it| u16::from(it) >= 550), ..code.into() }
+    let is_rejected = error.status().is_some_and(|it| u16::from(it) >= 550);
+    NotSent { extent: if is_rejected { Extent::Message } else { Extent::Target }, ..code.into() }
 }

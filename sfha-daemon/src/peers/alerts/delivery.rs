@@ -14,7 +14,7 @@ use tokio::time::sleep;
 use tracing::{info, warn};
 
 use super::{Alerts, INTERVAL};
-use crate::actuators::alerts::{NotSent, send};
+use crate::actuators::alerts::{Extent, NotSent, send};
 use crate::clock::{self, unix_now};
 use crate::peers::api::Request;
 use crate::peers::server::REQUEST_TIMEOUT;
@@ -83,9 +83,12 @@ impl Alerts {
                 }
                 Err(failed) => {
                     warn!(alert = name, incident = alert.id, code = %failed.error, "cannot deliver an alert");
+                    let extent = failed.extent;
                     outcome = Err(failed);
-                    if outcome.as_ref().is_err_and(|it| !it.is_rejected) {
-                        break;
+                    match extent {
+                        Extent::Target => break,
+                        Extent::Message => {}
+                        Extent::SomeRecipients => self.change(|book| book.delivered(name, &alert)),
                     }
                 }
             }
