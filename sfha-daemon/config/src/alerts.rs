@@ -6,7 +6,7 @@ use sfha_core::config::alerts::{AlertSettings, MAX_TARGETS};
 use sfha_core::refusal::{invalid, not_found};
 use sfha_core::state::command::check_name;
 use sfha_proto::alert::{AlertAddParams, TargetKind};
-use sfha_proto::{Failure, Secret};
+use sfha_proto::{ErrorCode, Failure, Secret};
 
 const MAX_URL_BYTES: usize = 2048;
 
@@ -77,7 +77,7 @@ impl Target {
 }
 
 fn refused(reason: &str) -> Failure {
-    invalid("url", "", reason)
+    Failure::new(ErrorCode::InvalidParameter).with("parameter", "url").with("reason", reason)
 }
 
 /// A password with a slash looks like a host with a bad port.
@@ -203,9 +203,15 @@ mod tests {
         for text in [&text, "vips: []"] {
             assert_eq!(check_shared(text, &Context::default(), &shared).config.unwrap().shared, shared);
         }
-        for wrong in
-            ["htps://a.example/hunter2", "\"https://a.example/hunter2", "[https://a.example/hunter2]"]
-        {
+        for wrong in [
+            "htps://a.example/hunter2",
+            "\"https://a.example/hunter2",
+            "[https://a.example/hunter2]",
+            "htps://a.example/hunter2 # token",
+            "x\n\tb: https://a.example/hunter2",
+            "x\nb: https://a.example/hunter2",
+            "x\n    https://a.example/hunter2: b",
+        ] {
             let found = check_shared(
                 &format!("alerts:\n  targets:\n    ops: {wrong}\n"),
                 &Context::default(),

@@ -139,7 +139,8 @@ fn excerpt(text: &str, at: Mark) -> String {
 /// That is determined by indentation, which also works for invalid YAML.
 fn secret_from(text: &str, start: usize, line: &str) -> Option<usize> {
     if let Some(end) = secret_key(line) {
-        return Some(end);
+        // That word may be in a URL, or in a comment after it.
+        return Some(line.find("://").map_or(end, |url| end.min(url)));
     }
     let mut indentation = indent(line);
     for above in text[..start].lines().rev() {
@@ -152,7 +153,8 @@ fn secret_from(text: &str, start: usize, line: &str) -> Option<usize> {
         }
         indentation = indent(above);
     }
-    None
+    // The URL of an alert may have lost its indentation.
+    line.find("://").filter(|_| indent(line) == 0).map(|at| at + "://".len())
 }
 
 /// Start of the value of a secret key in a line. Any word can be the key, since the colon may be what is missing.

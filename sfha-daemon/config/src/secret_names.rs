@@ -31,6 +31,7 @@ const PLACES: &[&str] = &["file", "path", "script"];
 
 /// Keys of `config.yml` and `state.json` with URLs, headers or requests that may contain a secret.
 const SECRET_KEYS: &[&str] = &[
+    "alerts",
     "assignurl",
     "bodytemplate",
     "fenceurl",

@@ -33,7 +33,10 @@ fn read_targets(settings: &mut AlertSettings, fields: &Fields<'_>, reader: &mut 
     for (name, key, value) in reader.named(node, &path) {
         let url = value.text().unwrap_or_default();
         if check_name("name", name).is_err() {
-            reader.findings.error(FindingCode::BadName, &path, key.at).with("value", name);
+            reader
+                .findings
+                .error(FindingCode::BadName, &path, key.at)
+                .with("value", if name.contains('/') { crate::shown::HIDDEN } else { name });
         } else if Target::parse(url).is_err() {
             reader.findings.error(FindingCode::BadAlert, &format!("{path}.{name}"), value.at);
         } else if settings.targets.len() == MAX_TARGETS {

@@ -11,7 +11,7 @@ use sfha_proto::{ErrorCode, Failure};
 
 use super::{Facts, Order, Runner, STEP_TIMEOUT, TROUBLE_TIMEOUT, Verdict};
 use crate::agreement::placement::Constraints;
-use crate::refusal::{invalid, not_found};
+use crate::refusal::not_found;
 use crate::state::ClusterState;
 use crate::state::operation::{Drill, DrillStep, Task};
 use crate::time::Time;
@@ -75,7 +75,9 @@ pub fn plan(
         }
     }
     if trials.is_empty() {
-        return Err(invalid("names", "", "drill-nothing"));
+        return Err(Failure::new(ErrorCode::InvalidParameter)
+            .with("parameter", "names")
+            .with("reason", "drill-nothing"));
     }
     Ok(Drill { trials, at: 0, step: DrillStep::Leave })
 }
