@@ -3999,11 +3999,15 @@ alert-trouble = { $kind ->
         [device] no vote from the quorum device
        *[fencing] failed test of fencing
     }
+alert-down = Not working now: { $names }.
+alert-all-up = All resources work now.
+alert-cut-off = { $node } has no quorum, and cannot tell what works.
+alert-do-kept = To see which old data is kept, and how to read it: sfha service list
 alert-began = Start of the incident: { $time }.
 alert-lasted = The incident has lasted { $lasted } (start: { $time }).
 alert-moved = The cluster has moved { $names } from { $from } to { $to }.{ $time ->
         [no-value] {""}
-       *[other] {" "}The longest interruption was { $time }.
+       *[other] {" "}Their longest interruption was { $time }.
     }
 alert-do-quorum = Check whether the other nodes run, and the network between them.
 alert-do-node = Check the power and the network of { $node }, and that sfha runs there. It rejoins by itself.
@@ -4045,6 +4049,7 @@ drill-outcome = { $names } on { $node }: { $outcome ->
         [no-value] {""}
        *[other] {" "}Down for { $time } in all.
     }
+drill-log = To read the log of a service: sfha service logs { $name } --node { $node }
 drill-unchecked = No health check of sfha has asked these services for an answer: { $names }.
 pair-drill = Drill
 proven = Proven on { $node } ({ $time }): { $names }.

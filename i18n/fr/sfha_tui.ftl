@@ -2585,7 +2585,10 @@ plan-no-answer = Le simulateur ne répond pas.
 plan-refused = Cette demande sera refusée. { $why }
 plan-nothing = Aucune bascule.
 plan-nothing-else = Aucune autre bascule.
-plan-and-more = { $names } et { $more } autres
+plan-and-more = { $names } et { $more ->
+        [one] { $more } autre
+       *[other] { $more } autres
+    }
 plan-moves = { $count ->
         [one] { $count } ressource bascule de { $from } à { $to }
        *[other] { $count } ressources basculent de { $from } à { $to }
@@ -4014,11 +4017,15 @@ alert-trouble = { $kind ->
         [device] aucune voix du qdevice
        *[fencing] échec du test du fencing
     }
+alert-down = Hors service en ce moment : { $names }.
+alert-all-up = Toutes les ressources fonctionnent en ce moment.
+alert-cut-off = { $node } n’a pas le quorum, et ne peut pas savoir ce qui fonctionne.
+alert-do-kept = Pour voir quelles anciennes données sont conservées, et comment les lire : sfha service list
 alert-began = Début de l’incident : { $time }.
 alert-lasted = L’incident a duré { $lasted } (début : { $time }).
 alert-moved = Le cluster a basculé { $names } de { $from } vers { $to }.{ $time ->
         [no-value] {""}
-       *[other] {" "}La plus longue interruption a duré { $time }.
+       *[other] {" "}Leur plus longue interruption a duré { $time }.
     }
 alert-do-quorum = Vérifiez que les autres nœuds tournent, ainsi que le réseau qui les relie.
 alert-do-node = Vérifiez l’alimentation et le réseau de { $node }, et que sfha y tourne. Il reviendra de lui-même dans le cluster.
@@ -4060,6 +4067,7 @@ drill-outcome = { $names } sur { $node } : { $outcome ->
         [no-value] {""}
        *[other] {" "}Interruption totale : { $time }.
     }
+drill-log = Pour lire le journal d’un service : sfha service logs { $name } --node { $node }
 drill-unchecked = Aucun contrôle de santé de sfha n’a interrogé ces services : { $names }.
 pair-drill = Exercice
 proven = Éprouvé sur { $node } ({ $time }) : { $names }.

@@ -8,19 +8,26 @@ use sfha_proto::history::{EventKind, HistoryEvent};
 
 use super::assess::{self, About};
 use super::repeats;
+use crate::text::words::urgency::{self, Prospect};
 use crate::text::words::{self, Tone};
 use crate::text::{format, happened, t};
 
-const MAX_NAMES: usize = 4;
+const MAX_NAMES: usize = 10;
 
 /// Of one paragraph.
 const MAX_LINES: usize = 5;
 
 /// The first line is the title.
-pub fn write(notice: &Notice, now: Timestamp) -> String {
+pub fn write(notice: &Notice) -> String {
     let (cluster, node) = (notice.status.cluster.as_str(), notice.status.node.as_str());
     let what = words::alerts::troubles(notice.troubles.iter()).join(" / ");
-    let time = words::copies::moment(notice.began, now);
+    // The message may arrive on another day, and in another time zone.
+    let (began, zone) = (Timestamp::from_second(notice.began).unwrap_or_default(), format::zone());
+    let time = format!(
+        "{} {}",
+        format::moment(began, Timestamp::UNIX_EPOCH, &zone),
+        zone.to_offset_info(began).abbreviation()
+    );
     let (title, first, last) = match notice.occasion {
         Occasion::Test => {
             return format!(
@@ -38,10 +45,24 @@ pub fn write(notice: &Notice, now: Timestamp) -> String {
         }
     };
     let paragraphs =
-        [[vec![first], causes(notice)].concat(), moves(notice), losses(notice), last, present(notice)];
+        [vec![verdict(notice), first], causes(notice), moves(notice), losses(notice), last, present(notice)];
     let paragraphs =
         paragraphs.iter().filter(|it| !it.is_empty()).map(|it| it[..it.len().min(MAX_LINES)].join("\n"));
     format!("[{cluster}] {title}\n{}\n", Vec::from_iter(paragraphs).join("\n\n"))
+}
+
+/// Whether the reader has to get up.
+fn verdict(notice: &Notice) -> String {
+    let status = &notice.status;
+    let is_intended = |name: &str| {
+        status.services.iter().any(|it| it.name == name && urgency::service(it, status) == Prospect::Intended)
+    };
+    let down = status.readiness().filter(|it| status.works_on(it.name).is_none() && !is_intended(it.name));
+    match Vec::from_iter(down.map(|it| it.name.to_owned())) {
+        _ if words::is_cut_off(status) => t!("alert-cut-off", node = status.node.as_str()),
+        names if names.is_empty() => t!("alert-all-up"),
+        names => t!("alert-down", names = words::some_of(names, MAX_NAMES)),
+    }
 }
 
 /// The last event of these kinds for each node and resource.
@@ -65,6 +86,7 @@ fn causes(notice: &Notice) -> Vec<String> {
         .map(words::drill::outcome)
         .filter(|(tone, _)| *tone == Tone::Bad);
     match Vec::from_iter(drills.filter_map(words::operations::failure).chain(trials.map(|(_, text)| text))) {
+        _ if notice.occasion == Occasion::End => Vec::new(),
         lines if lines.is_empty() => {
             sentences(notice, &[CheckFailed, ProjectProblem, VipDegraded, FencingFailed, FencingOver])
         }
@@ -74,6 +96,10 @@ fn causes(notice: &Notice) -> Vec<String> {
 
 /// One line for all that went the same way, with the longest interruption.
 fn moves(notice: &Notice) -> Vec<String> {
+    // Its report has them.
+    if notice.troubles.iter().all(|it| matches!(it, Trouble::Drill(_))) {
+        return Vec::new();
+    }
     let mut ways = BTreeMap::<_, Vec<&HistoryEvent>>::new();
     for event in
         notice.events.iter().filter(|it| matches!(it.kind, EventKind::VipMoved | EventKind::ServiceMoved))
@@ -81,7 +107,7 @@ fn moves(notice: &Notice) -> Vec<String> {
         ways.entry((&event.from, &event.to)).or_default().push(event);
     }
     let mut ways = Vec::from_iter(ways.into_values());
-    ways.sort_by_key(|it| &it[0].time);
+    ways.sort_by_key(|it| it.iter().map(|it| &it.time).max());
     let line = |events: Vec<&HistoryEvent>| {
         let names = std::collections::BTreeSet::from_iter(events.iter().filter_map(|it| it.resource.clone()));
         let time = events
@@ -102,7 +128,9 @@ fn moves(notice: &Notice) -> Vec<String> {
 }
 
 fn losses(notice: &Notice) -> Vec<String> {
-    sentences(notice, &[EventKind::VolumeResumed, EventKind::CopyKept])
+    let mut lines = sentences(notice, &[EventKind::VolumeResumed, EventKind::CopyKept]);
+    lines.extend((!lines.is_empty() && notice.occasion == Occasion::End).then(|| t!("alert-do-kept")));
+    lines
 }
 
 fn remedies(notice: &Notice) -> Vec<String> {
@@ -117,7 +145,14 @@ fn remedies(notice: &Notice) -> Vec<String> {
             }
             Trouble::Node(node) => (None, t!("alert-do-node", node = node.as_str())),
             Trouble::Drill(_) => (None, t!("alert-do-drill")),
-            Trouble::Resource(name) if status.services.iter().any(|it| it.name == *name) => {
+            Trouble::Resource(name)
+                if let Some(service) = status.services.iter().find(|it| it.name == *name) =>
+            {
+                lines.extend(
+                    words::service_advice(service)
+                        .into_iter()
+                        .map(|(tone, text)| (Some(name.as_str()), tone, text)),
+                );
                 (Some(name.as_str()), t!("alert-do-service", name = name.as_str()))
             }
             _ => continue,

@@ -2,7 +2,6 @@
 
 use std::io::{self, IsTerminal as _, Read as _};
 
-use jiff::Timestamp;
 use sfha_proto::alert::{AlertList, Language, Notice};
 use sfha_proto::documents::{sorted, versioned};
 use sfha_proto::message::{NameParams, method};
@@ -70,6 +69,6 @@ pub fn describe() -> Result<(), Problem> {
     let text = io::read_to_string(io::stdin()).map_err(|error| unreadable(&error.to_string()))?;
     let notice: Notice = serde_json::from_str(&text).map_err(|error| unreadable(&error.to_string()))?;
     i18n::set(if notice.language == Language::French { Lang::French } else { Lang::English });
-    paint::out(&notice::write(&notice, Timestamp::now()));
+    paint::out(&notice::write(&notice));
     Ok(())
 }

@@ -15,15 +15,20 @@ use crate::text::{format, t};
 const MAX_NAMES: usize = 4;
 
 fn group(trial: &Trial) -> String {
-    some_of(trial.resources.clone(), MAX_NAMES)
+    some_of(trial.resources.clone(), 2 * MAX_NAMES)
 }
 
 /// The `history` tells how long the last move of each group took.
 pub fn plan(trials: &[Trial], history: &[HistoryEvent]) -> Vec<Sentence> {
+    let is_planned = |event: &HistoryEvent| {
+        history.iter().any(|it| {
+            it.id == event.chain && matches!(it.kind, EventKind::FailoverRequested | EventKind::StandbyOn)
+        })
+    };
     let last_move = |name: &String| {
         let mut moves =
             history.iter().filter(|it| matches!(it.kind, EventKind::VipMoved | EventKind::ServiceMoved));
-        moves.rfind(|it| it.resource.as_ref() == Some(name))?.duration_ms
+        moves.rfind(|it| it.resource.as_ref() == Some(name) && is_planned(it))?.duration_ms
     };
     let each = trials.chunk_by(|a, b| a.resources == b.resources).map(|same| {
         let nodes = Vec::from_iter(same.iter().map(|it| it.node.as_str())).join(", ");
@@ -68,6 +73,17 @@ pub fn outcome(trial: &Trial) -> Sentence {
     );
     match trial.outcome {
         TrialOutcome::Worked => (Tone::Good, text),
+        TrialOutcome::Failed | TrialOutcome::TimedOut => (
+            Tone::Bad,
+            format!(
+                "{text} {}",
+                t!(
+                    "drill-log",
+                    name = trial.culprit.as_deref().unwrap_or_default(),
+                    node = trial.node.as_str()
+                )
+            ),
+        ),
         TrialOutcome::NotTried => (Tone::Dim, text),
         _ => (Tone::Bad, text),
     }
