@@ -6,6 +6,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use sfha_core::agreement::condition::Proof;
+use sfha_proto::drill::TrialOutcome::{CheckFailed, Failed, TimedOut};
+use sfha_proto::status::ClusterStatus;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -51,7 +53,9 @@ pub async fn keep(
                 .as_ref()
                 .zip(wanted.borrow().get(name))
                 .is_some_and(|(own, other)| !own.is_same(other));
-            state.services.get(name).is_some_and(|it| it.unit == run.unit) && !is_outdated
+            state.services.get(name).is_some_and(|it| it.unit == run.unit)
+                && !is_outdated
+                && !is_refuted(&status, name)
         });
         let well = status
             .services
@@ -91,6 +95,16 @@ pub async fn keep(
         // A takeover changes the status many times.
         tokio::time::sleep(INTERVAL / 5).await;
     }
+}
+
+/// Whether a drill has just found that the service no longer works here.
+fn is_refuted(status: &ClusterStatus, service: &str) -> bool {
+    let mut trials = status.operations.iter().filter(|it| !it.has_ended()).flat_map(|it| &it.trials);
+    trials.any(|it| {
+        it.node == status.node
+            && it.culprit.as_deref() == Some(service)
+            && matches!(it.outcome, Failed | CheckFailed | TimedOut)
+    })
 }
 
 /// `None` until Docker's own checks have passed.

@@ -111,4 +111,8 @@ fn a_drill_finds_five_faults_and_survives_its_client_and_a_power_cut_on_debian_1
     scene.server.cluster.boot_after_power_cut(0).unwrap();
     scene.wait_all_ok();
     assert!(scene.server.cluster.status(2).unwrap().operations.iter().all(|it| it.problem.is_none()));
+
+    assert!(!scene.run("sfha status").contains("Not yet proven"));
+    scene.run_on(1, FAULTS[1].0);
+    assert!(scene.run("! sfha drill; sfha status").contains("Not yet proven on node2: picky."));
 }
