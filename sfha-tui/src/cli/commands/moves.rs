@@ -194,7 +194,20 @@ async fn for_a_node(global: &Global, problem: Problem, params: &FailoverParams) 
 async fn confirm(global: &Global, params: &FailoverParams) -> Result<(), Problem> {
     match simulate::forecast(global, params.event()).await {
         Ok(step) if step.refused.is_some() || step.changes.is_empty() => return Ok(()),
-        Ok(step) => paint::err(simulate::changes(&step, Paint::stderr()).trim_end()),
+        Ok(step) => {
+            paint::err(simulate::changes(&step, Paint::stderr()).trim_end());
+            // The cluster obeys an operator even if the new node is not ready.
+            let status = status(global).await.ok();
+            let moved = status
+                .iter()
+                .flat_map(|it| it.readiness())
+                .filter(|it| step.changes.iter().any(|change| change.name == it.name));
+            let mut hindered = words::readiness::hindered_in_short(moved);
+            hindered.retain(|it| {
+                step.changes.iter().flat_map(|change| &change.to).any(|to| it.nodes.contains(&to.as_str()))
+            });
+            hindered.iter().for_each(|it| super::note(it.advice()));
+        }
         Err(problem) => paint::err(&t!("plan-unknown", why = problem.message)),
     }
     ask::confirm(global, &t!("ask-failover"))

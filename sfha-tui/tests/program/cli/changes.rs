@@ -91,7 +91,7 @@ fn on_a_terminal_a_failover_shows_what_moves_and_asks() {
         }
     });
     for (answer, exit, methods) in
-        [("n", 1, vec!["simulate"]), ("o", 0, vec!["simulate", "failover", "status"])]
+        [("n", 1, vec!["simulate", "status"]), ("o", 0, vec!["simulate", "status", "failover", "status"])]
     {
         let before = fake.requests().len();
         let mut dialogue = terminal::start(&fake, "failover");
