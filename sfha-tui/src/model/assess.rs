@@ -60,7 +60,7 @@ pub fn concerns(status: &ClusterStatus) -> Vec<Concern> {
 /// For a reader, with one line for what many services have in common.
 pub fn in_short(concerns: &[Concern]) -> Vec<(Tone, String)> {
     repeats::folded(concerns.iter().map(|it| match &it.about {
-        About::Service(name) | About::Check(name) => (Some(name.as_str()), it.tone, it.text.clone()),
+        About::Service(name) => (Some(name.as_str()), it.tone, it.text.clone()),
         _ => (None, it.tone, it.text.clone()),
     }))
 }
