@@ -251,11 +251,11 @@ impl Runner {
             return self.advance(facts, task, trial.clone(), next, DrillStep::Leave);
         }
         // Each further order would clear the failures at home, and interrupt the group again.
-        let has_failed_at_home = status
-            .readiness()
-            .filter(|it| trial.resources.iter().any(|name| name == it.name))
-            .flat_map(|it| it.not_ready)
-            .any(|it| it.node == home && it.reason == Obstacle::Failed);
+        let has_failed_at_home =
+            status.services.iter().filter(|it| trial.resources.contains(&it.name)).any(|it| {
+                let stays = it.state == ServiceState::Failed && !it.retrying && it.target == trial.home;
+                stays || it.not_ready.iter().any(|it| it.node == home && it.reason == Obstacle::Failed)
+            });
         let is_hopeless = has_failed_at_home || !is_present(status, &home);
         if facts.elapsed >= STEP_TIMEOUT {
             stranded

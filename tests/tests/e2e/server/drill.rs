@@ -65,7 +65,9 @@ impl Scene {
 }
 
 /// An eighth project, which needs things of its host.
-const PICKY: &str = r#"mknod /dev/stick c 1 3; mkdir /etc/picky; cd /etc/picky; touch licence key index.html
+const PICKY: &str = r#"mknod /dev/stick c 1 3; mkdir -p /etc/systemd/system/docker.service.d
+    printf '[Service]\nExecStartPre=-mknod /dev/stick c 1 3\n' >/etc/systemd/system/docker.service.d/stick.conf
+    mkdir /etc/picky; cd /etc/picky; touch licence key index.html; sync -f /
     [ -d /srv/db ] || exit 0; mkdir /srv/picky; cd /srv/picky
     echo 'services: {picky: {image: base, init: true, restart: always, ports: ["8081:80"], devices: [/dev/stick],
         volumes: ["/etc/picky:/host:ro"], command: [sh, -c, "cat /host/licence && httpd -f -h /host"],

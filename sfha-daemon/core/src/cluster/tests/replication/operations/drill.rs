@@ -14,12 +14,15 @@ fn drill(service: Service) -> Scene {
     Scene::new(lab(service), |core| (Task::Drill(plan(core)), None))
 }
 
-/// The service proves itself wherever it runs, except on the `broken` node, where it dies.
+/// The service proves itself wherever it runs, except on the `broken` node, where it dies. A slow start fails.
 fn play(scene: &mut Scene, broken: Option<NodeId>) -> Vec<TrialOutcome> {
     for _ in 0..300 {
         scene.run(1);
         if scene.shown().has_ended() {
             return scene.shown().trials.into_iter().map(|it| it.outcome).collect();
+        }
+        if !scene.lab.waiting.is_empty() {
+            scene.lab.finish(Slow::Start, Err(ResourceProblem::StartFailed));
         }
         for node in scene.lab.holders("db") {
             if broken == Some(node) {
@@ -84,4 +87,14 @@ fn after_a_fault_at_any_step_the_drill_ends_and_the_service_runs() {
         );
         assert_eq!(scene.lab.holders("db").len(), 1, "{fault:?} {when}");
     }
+}
+
+#[test]
+fn a_service_that_stays_failed_at_home_soon_ends_the_drill() {
+    let mut scene = drill(Service { with: vec!["a".into()], critical: false, ..Service::new("web.service") });
+    let home = scene.lab.holders("db").pop();
+    scene.run(5);
+    scene.lab.slow.insert((home.unwrap(), Slow::Start));
+    assert_eq!(play(&mut scene, None), [Worked, NotTried]);
+    assert_eq!(scene.shown().problem, Some(NotReturned));
 }
