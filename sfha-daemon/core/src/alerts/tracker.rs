@@ -101,8 +101,12 @@ impl Tracker {
         self.due.retain(|it, _| !open.contains(it));
         if self.due.values().any(|(counted, _)| now.since(*counted) >= GATHER_TIME + turn) {
             let ago = self.due.values().map(|(_, since)| now.since(*since)).max()?;
-            let effects =
-                self.present.keys().filter(|it| matches!(it, Trouble::Resource(_)) && !open.contains(it));
+            let has_failed =
+                |name: &String| status.services.iter().any(|it| it.name == *name && it.problem.is_some());
+            let effects = self
+                .present
+                .keys()
+                .filter(|it| matches!(it, Trouble::Resource(name) if has_failed(name)) && !open.contains(it));
             return Some(Step::Begin { troubles: self.due.keys().chain(effects).cloned().collect(), ago });
         }
         book.incidents.iter().find_map(|(id, incident)| {
