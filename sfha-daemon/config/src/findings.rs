@@ -126,7 +126,7 @@ fn excerpt(text: &str, at: Mark) -> String {
     let start = before.rfind(['\n', '\r']).map_or(0, |end| end + 1);
     let rest = &text[start..];
     let line = &rest[..rest.find(['\n', '\r']).unwrap_or(rest.len())];
-    let user_of_url = line.find("://").map(|at| at + "://".len()).filter(|at| line[*at..].contains('@'));
+    let user_of_url = after_scheme(line).filter(|at| line[*at..].contains('@'));
     let shown: String = match secret_from(text, start, line).into_iter().chain(user_of_url).min() {
         Some(from) => format!("{}…", &line[..from]),
         None => line.to_owned(),
@@ -140,7 +140,7 @@ fn excerpt(text: &str, at: Mark) -> String {
 fn secret_from(text: &str, start: usize, line: &str) -> Option<usize> {
     if let Some(end) = secret_key(line) {
         // That word may be in a URL, or in a comment after it.
-        return Some(line.find("://").map_or(end, |url| end.min(url)));
+        return Some(after_scheme(line).map_or(end, |url| end.min(url)));
     }
     let mut indentation = indent(line);
     for above in text[..start].lines().rev() {
@@ -154,7 +154,12 @@ fn secret_from(text: &str, start: usize, line: &str) -> Option<usize> {
         indentation = indent(above);
     }
     // The URL of an alert may have lost its indentation.
-    line.find("://").filter(|_| indent(line) == 0).map(|at| at + "://".len())
+    after_scheme(line).filter(|_| indent(line) == 0)
+}
+
+/// The position after the `://` of the first URL in a text.
+fn after_scheme(text: &str) -> Option<usize> {
+    text.find("://").map(|at| at + "://".len())
 }
 
 /// Start of the value of a secret key in a line. Any word can be the key, since the colon may be what is missing.
