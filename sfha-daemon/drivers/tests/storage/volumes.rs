@@ -231,8 +231,8 @@ fn a_backup_sees_one_moment_through_restarts_and_a_move() {
     second.take_over_from(&first);
     first.catch_up_with(&second);
     // The snapshot of a program that has ended goes, and the other one stays.
-    let running = first.host.sh(&format!("ls -d {TOP}/lent/*; /run/sfhad volume-run app true"));
-    wait_for(running, || first.host.sh(&format!("ls -d {TOP}/lent/*")));
+    let running = first.host.sh(&format!("ls {TOP}/lent; /run/sfhad volume-run app true"));
+    wait_for(running, || first.host.sh(&format!("ls {TOP}/lent")));
     for ended in backups.map(|it| it.wait_with_output().unwrap()) {
         assert_eq!((ended.status.code(), &ended.stdout[..]), (Some(7), &b"old\nold\n"[..]));
     }
