@@ -1,8 +1,8 @@
 //! Records the core's initial state, its events and its actions as JSON lines, to be replayed
 //! ([`sfha_core::record`]): a failure in the field becomes a test.
 //!
-//! `logging.record` in `config.yml` turns it on. A recording holds no keys or secrets, since neither events nor the
-//! state do. A thread writes it, so that the event loop never waits for a disk. If the disk is too slow the recording
+//! `logging.record` in `config.yml` turns it on. A recording holds no keys, but it holds the passwords and URLs of the
+//! settings. A thread writes it, so that the event loop never waits for a disk. If the disk is too slow the recording
 //! ends: one with a gap could not be replayed.
 
 use std::fs::{File, OpenOptions};
