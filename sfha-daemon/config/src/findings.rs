@@ -89,6 +89,7 @@ impl<'t> Findings<'t> {
 
     /// All findings, in the order of the text.
     pub fn into_vec(mut self) -> Vec<Finding> {
+        self.found.iter_mut().for_each(hide_url_in_key);
         self.found.sort_by_key(|finding| (finding.line, finding.column));
         self.found
     }
@@ -116,6 +117,22 @@ impl Details<'_> {
         match value {
             Some(value) => self.with(name, value),
             None => self,
+        }
+    }
+}
+
+/// A misplaced colon or brace turns a URL into a key, which a finding would quote with its secret.
+fn hide_url_in_key(finding: &mut Finding) {
+    if after_scheme(&finding.key).is_none() {
+        return;
+    }
+    let details = finding.details.values_mut().filter_map(|value| match value {
+        Value::String(text) => Some(text),
+        _ => None,
+    });
+    for text in details.chain([&mut finding.key, &mut finding.excerpt]) {
+        if let Some(at) = after_scheme(text) {
+            text.replace_range(at.., "…");
         }
     }
 }
@@ -187,6 +204,20 @@ mod tests {
     fn shown(text: &str, line: usize) -> String {
         let offset = text.split_inclusive('\n').take(line - 1).map(str::len).sum();
         excerpt(text, Mark { offset, line, column: 1 })
+    }
+
+    #[test]
+    fn a_url_in_the_place_of_a_key_is_not_quoted() {
+        for text in [
+            "alerts: {URL}",
+            "alerts:\n  targets:\nURL: phone",
+            "alerts:\n  targets:\n  URL: phone",
+            "alerts: {targets: {URL: a, URL: b}}",
+        ] {
+            let text = text.replace("URL", "https://a.example/hush");
+            let found = format!("{:?}", crate::check(&text, &crate::Context::default()).findings);
+            assert!(found.contains("https://…") && !found.contains("hush"), "{found}");
+        }
     }
 
     #[test]
