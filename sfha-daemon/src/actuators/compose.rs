@@ -89,6 +89,11 @@ pub struct Project {
     slice: String,
 }
 
+/// Only an operator's command is refused: a takeover still starts a project that an earlier version has accepted.
+fn confinable(model: Model) -> Result<Model, Failure> {
+    model.unconfinable_key().map_or(Ok(model), |key| Err(invalid("compose", &key, "project-key")))
+}
+
 impl Project {
     /// `None` for any other unit.
     #[must_use]
@@ -177,10 +182,8 @@ impl Project {
         Err(Unread::TimedOut)
     }
 
-    /// Only an operator's command is refused: a takeover still starts a project that an earlier version has accepted.
     async fn confinable_model(&self) -> Result<Model, Failure> {
-        let model = self.checked_model().await?;
-        model.unconfinable_key().map_or(Ok(model), |key| Err(invalid("compose", &key, "project-key")))
+        confinable(self.checked_model().await?)
     }
 
     async fn checked_model(&self) -> Result<Model, Failure> {
@@ -192,11 +195,13 @@ impl Project {
     }
 
     /// # Errors
-    /// `invalid-parameter`: it runs here, and Compose cannot read its files any more. Or it lacks an image and
-    /// `is_replicated`: its files would carry the failure to every node.
+    /// `invalid-parameter`: the project has a key that starts what sfha cannot stop. A project that runs here is also
+    /// refused if Compose cannot read its files, or if it lacks an image and `is_replicated`: its files would carry the
+    /// failure to every node.
     pub async fn check_restart(&self, is_replicated: bool) -> Result<(), Failure> {
         if !self.has_processes() {
-            return Ok(());
+            // A start that fails interrupts nothing, and this node may lack the files.
+            return self.model().await.map_or(Ok(()), |model| confinable(model).map(drop));
         }
         let model = self.confinable_model().await?;
         for image in model.images().into_iter().filter(|_| is_replicated) {

@@ -148,5 +148,9 @@ async fn restore(runtime: &Runtime, node: NodeId, name: &str, snapshot: String) 
     // Only this node will have the restored files, so its failures must not rule it out.
     runtime.core.clean_up(name.to_owned()).await?;
     volume_requests::restore_on(runtime, node, name, snapshot).await?;
-    cluster_requests::announce_start(runtime, name).await
+    // The files are already replaced, so the restore goes on.
+    if let Err(failure) = cluster_requests::announce_start(runtime, name).await {
+        warn!(service = name, %failure, "the restored project would be refused at an operator's start");
+    }
+    Ok(())
 }
