@@ -1682,6 +1682,7 @@ config-invalid = { $path }: { $count ->
 finding-head-error = error: { $message }
 finding-head-warning = warning: { $message }
 reload-nothing = Nothing to change: the cluster already matches this file.
+reload-local = This node has also read its hooks again.
 reload-would = Dry run: { $count ->
         [one] { $count } entry would change.
        *[other] { $count } entries would change.

@@ -1695,6 +1695,7 @@ config-invalid = { $path } : { $count ->
 finding-head-error = erreur : { $message }
 finding-head-warning = avertissement : { $message }
 reload-nothing = Rien à changer : le cluster applique déjà ce fichier.
+reload-local = Ce nœud a aussi relu ses hooks.
 reload-would = Simulation : { $count ->
         [one] { $count } entrée changerait.
        *[other] { $count } entrées changeraient.

@@ -163,7 +163,11 @@ fn findings(findings: &[Finding], path: &str) -> String {
 }
 
 fn reloaded(done: &Reloaded, paint: Paint) -> String {
-    changes(done, CONFIG, paint)
+    let mut text = changes(done, CONFIG, paint);
+    if done.changes.is_empty() && !done.dry_run {
+        text.push_str(&format!("  {}\n", t!("reload-local")));
+    }
+    text
 }
 
 fn changes(done: &Reloaded, path: &str, paint: Paint) -> String {

@@ -50,6 +50,9 @@ fn a_difference_shows_what_is_added_removed_and_changed() {
         folder_users: Vec::new(),
     };
     assert!(reloaded(&nothing, PLAIN).contains("Rien à changer"));
+    for dry_run in [false, true] {
+        assert_eq!(reloaded(&Reloaded { dry_run, ..nothing.clone() }, PLAIN).contains("hooks"), !dry_run);
+    }
 }
 
 #[test]
