@@ -14,6 +14,10 @@ fn run(cluster: &Cluster, node: usize, script: &str) -> String {
     cluster.node(node).exec_within(4 * MAX_WAIT, &["sh", "-ec", &script]).unwrap().ok().unwrap()
 }
 
+fn time_away() -> Duration {
+    Duration::from_secs(rounds("SFHA_AWAY_SECONDS", 1) as u64)
+}
+
 #[test]
 fn each_node_reaches_each_kind_of_target_and_no_url_is_shown() {
     let cluster = &Cluster::formed("targets", 3).unwrap();
@@ -96,8 +100,7 @@ fn a_message_outlasts_its_receiver_its_writer_and_a_restart() {
     inbox.refuse(Some("429 Too Many Requests\r\nRetry-After: 7"));
     run(cluster, 2, "echo 10.77.0.250 inbox.test >>/etc/hosts; systemctl restart sfha");
     shows("429");
-    let away = Duration::from_secs(rounds("SFHA_AWAY_SECONDS", 1) as u64);
-    stays("the receiver is away", away, || inbox.take("/").is_empty());
+    stays("the receiver is away", time_away(), || inbox.take("/").is_empty());
 
     inbox.refuse(None);
     assert!(inbox.next_message().unwrap().contains("Incident: loss of node2"));
@@ -109,4 +112,25 @@ fn a_message_outlasts_its_receiver_its_writer_and_a_restart() {
     assert!(ends.contains("Resolved: loss of node2") && ends.contains("Resolved: loss of quorum"));
     shows("All OK");
     assert!(run(cluster, 0, "sfha alert remove ops; sfha alert list").contains("no target"));
+}
+
+#[test]
+fn a_message_waits_for_the_line() {
+    let cluster = &Cluster::formed("offline", 3).unwrap();
+    let inbox = Inbox::open(cluster.lab()).unwrap();
+    run(cluster, 0, &format!("sfha alert add ops http://{INBOX}/json; sfha status --wait 30s; sleep 2"));
+    // As behind a router without its line, the packets leave and nothing answers.
+    let swallowed = "10.77.0.250 lladdr 02:00:00:00:00:ff dev eth0";
+    for node in [0, 1] {
+        run(cluster, node, &format!("ip neigh replace {swallowed}"));
+    }
+    cluster.node(2).cut().unwrap();
+    let warns = || run(cluster, 1, "sfha status").contains("Messages waiting: 1");
+    wait_until("a warning", 6 * MAX_WAIT, warns).unwrap();
+    stays("the line is away", time_away(), || inbox.take("/").is_empty());
+
+    // The first node has written the message, and stays without its line.
+    run(cluster, 1, &format!("ip neigh delete {swallowed}"));
+    assert!(inbox.next_message().unwrap().contains("Incident: loss of node3"));
+    wait_until("the end of the warning", 3 * MAX_WAIT, || !warns()).unwrap();
 }
