@@ -96,6 +96,7 @@ fn a_message_outlasts_its_receiver_its_writer_and_a_restart() {
     };
     cluster.node(1).cut().unwrap();
     shows("Messages waiting: 1");
+    stays("the receiver's name does not resolve", time_away(), || inbox.take("/").is_empty());
     cluster.node(0).cut().unwrap();
     inbox.refuse(Some("429 Too Many Requests\r\nRetry-After: 7"));
     run(cluster, 2, "echo 10.77.0.250 inbox.test >>/etc/hosts; systemctl restart sfha");
