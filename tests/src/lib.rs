@@ -15,6 +15,8 @@ pub mod documents;
 #[cfg(feature = "tools")]
 pub mod guest;
 pub mod home;
+#[cfg(feature = "tools")]
+pub mod inbox;
 pub mod lab;
 #[cfg(feature = "tools")]
 pub mod pages;
@@ -23,10 +25,9 @@ pub mod picture;
 #[cfg(feature = "tools")]
 pub mod recipe;
 // The simulation's generator, without compiling the simulation.
-#[cfg(feature = "tools")]
-pub mod inbox;
 #[path = "../sim/src/rng.rs"]
 pub mod rng;
 #[cfg(feature = "tools")]
 pub mod server;
+#[cfg(feature = "tools")]
 pub mod terminal;
