@@ -139,7 +139,9 @@ impl World {
         let copies = &self.database.copies;
         let is_damaged =
             |node: &NodeId| copies.get(node).is_some_and(|it| it.is_incomplete || it.has_forgotten);
-        let usable = copies.iter().filter(|(node, it)| !it.is_incomplete && self.is_a_member(**node));
+        let is_allowed =
+            |node: NodeId| self.is_a_member(node) && self.machines[&node].disk.allows(NAME, node);
+        let usable = copies.iter().filter(|(node, it)| !it.is_incomplete && is_allowed(**node));
         if self.record(1).is_some_and(|record| record.in_sync.iter().all(is_damaged))
             && let Some((node, _)) = usable.max_by_key(|(_, it)| it.log.len())
         {
