@@ -1,6 +1,6 @@
 //! A replicated service. The world fails a promotion that loses an acknowledged write.
 
-use sfha_sim::Commit::{Asynchronous, Synchronous};
+use sfha_sim::Commit::{Asynchronous, Synchronous, Volatile};
 
 use super::*;
 
@@ -75,4 +75,26 @@ fn the_primary_waits_for_a_lost_copy_until_most_disks_have_dropped_it() {
         s.start_together(&[2, 3]);
         s.until(|s| s.holds(2, "db"));
     });
+}
+
+/// The last node receives nothing. No primary runs for as long as `max_lag`, but two together do.
+#[test]
+fn a_promotion_makes_no_stalled_copy_younger() {
+    for is_restart in [true, false] {
+        let script = Script::nodes(3).db_on(1, Volatile);
+        script.with(|db| db.replicas.iter_mut().for_each(|it| it.max_lag_ms = 20_000)).run(|s| {
+            let is_in_sync = |s: &Run| s.core(2, |it| it.state().is_in_sync("db", 3));
+            s.lag(3, secs(45));
+            s.throughout(secs(16), is_in_sync);
+            if is_restart {
+                s.restart("db");
+            } else {
+                s.move_to(2, "db");
+            }
+            s.until(|s| !s.is_served("db"));
+            s.until(|s| s.is_served("db"));
+            s.throughout(secs(2), is_in_sync);
+            s.within(secs(7), |s| !is_in_sync(s));
+        });
+    }
 }

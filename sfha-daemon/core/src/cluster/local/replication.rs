@@ -61,6 +61,8 @@ struct Database {
     change: Option<Change>,
     /// It stays known when that node has gone.
     clean_stop: Option<CleanStop>,
+    /// How far the copies were behind the last primary, in milliseconds.
+    last_lags: Vec<(NodeId, u64)>,
     /// What it had replayed before its last promotion that timed out.
     timed_out_at: Option<u64>,
 }
@@ -94,7 +96,25 @@ impl Database {
             reported: None,
             change: None,
             clean_stop: None,
+            last_lags: Vec::new(),
             timed_out_at: None,
+        }
+    }
+
+    /// This node does not hold the service, or has just stopped it.
+    fn remember_lags(&mut self, cx: &GrantContext<'_>, now: Time) {
+        let lags = match &self.role {
+            Role::Primary(primary) => primary.final_lags(now),
+            Role::Replica | Role::Candidate(_) => {
+                let holder = cx.ledger.holder(&self.name).filter(|node| *node != cx.me);
+                let report = holder.and_then(|node| cx.ledger.copy(&self.name, node));
+                report
+                    .filter(|it| it.state == CopyState::Primary && it.asks.is_some())
+                    .map(|it| it.lags.clone())
+            }
+        };
+        if let Some(lags) = lags {
+            self.last_lags = lags;
         }
     }
 
@@ -202,6 +222,7 @@ impl Local {
         if self.held.contains(&database.name) {
             return self.lead(cx, proposals, out, database, now);
         }
+        database.remember_lags(cx, now);
         if matches!(database.role, Role::Primary(_)) {
             (database.role, database.change) = (Role::Replica, None);
             database.copy.demoted();

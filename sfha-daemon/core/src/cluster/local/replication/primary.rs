@@ -27,7 +27,7 @@ use crate::cluster::log::proposals::Proposals;
 use crate::cluster::outbox::Outbox;
 use crate::config::replicas::Replicas;
 use crate::config::resources::default_start_timeout_ms;
-use crate::driver::{Answer, Step};
+use crate::driver::{Answer, Position, Step};
 use crate::ids::NodeId;
 use crate::state::in_sync::{CopyCommand, Record};
 use crate::time::Time;
@@ -103,6 +103,13 @@ impl Primary {
         (self.samples.back().map(|sample| sample.question), self.lags.clone())
     }
 
+    /// How far each copy may be behind now that the primary has stopped. `None` if its position was never read.
+    pub fn final_lags(&self, now: Time) -> Option<Vec<(NodeId, u64)>> {
+        let read_at = self.samples.back()?.at;
+        let lag = |node: &NodeId| (*node, millis(now.since(self.lags_since(*node).unwrap_or(read_at))));
+        Some(self.waits.keys().map(lag).collect())
+    }
+
     fn advance(&mut self, from: Stage, to: Stage) {
         self.waits.values_mut().filter(|stage| **stage == from).for_each(|stage| *stage = to);
     }
@@ -138,6 +145,10 @@ impl Primary {
         }
         Some(self.samples.get(reached?)?.at)
     }
+}
+
+fn millis(lag: Duration) -> u64 {
+    u64::try_from(lag.as_millis()).unwrap_or(u64::MAX)
 }
 
 /// A restart on the same node would not help.
@@ -231,10 +242,12 @@ impl Local {
             answer.problem().is_some_and(cannot_work) && can_record_copies(cx) && has_successor(cx, name);
         let (problem, patience_ms) = match answer {
             Answer::At(position) if Some(&position.data_id) == data_id && position.number >= last => {
-                if primary.samples.is_empty()
-                    && let Some(volume) = &position.volume
-                {
-                    inherit_lags(cx, name, primary, (database.copy.report.number(), volume.changed_at), now);
+                if primary.samples.is_empty() && !replicas.is_durable() {
+                    let promoted = database.copy.report.number();
+                    let lags = inherited_lags(cx, name, promoted, &position, &database.last_lags);
+                    primary
+                        .behind_since
+                        .extend(lags.into_iter().map(|(node, ms)| (node, now.offset_ms(-ms))));
                 }
                 add_sample(cx, out, name, primary, position.number, now);
                 database.copy.report.position = Some(position);
@@ -368,21 +381,27 @@ pub(super) fn wait_for(cx: &GrantContext<'_>, name: &str, primary: &Primary) -> 
     names
 }
 
-/// A promotion makes no copy of a volume younger. One that lacks what was `promoted` is as old as its snapshot.
-fn inherit_lags(
+/// The lags of the copies that lack what was `promoted`, in milliseconds: a promotion makes no copy younger.
+///
+/// The copy of a volume is as old as its snapshot. Any other lags as it did behind the last primary.
+fn inherited_lags(
     cx: &GrantContext<'_>,
     name: &str,
-    primary: &mut Primary,
-    (promoted, changed_at): (Option<u64>, i64),
-    now: Time,
-) {
-    for node in cx.state.data_nodes(name).filter(|node| *node != cx.me) {
-        let lacking =
-            cx.ledger.copy(name, node).filter(|it| it.number() < promoted).and_then(CopyReport::volume);
-        primary
-            .behind_since
-            .extend(lacking.map(|it| (node, now.offset_ms(1000 * (it.changed_at - changed_at).min(0)))));
-    }
+    promoted: Option<u64>,
+    own: &Position,
+    last_lags: &[(NodeId, u64)],
+) -> Vec<(NodeId, i64)> {
+    let last =
+        |node| last_lags.iter().find(|(of, _)| *of == node).and_then(|(_, ms)| i64::try_from(*ms).ok());
+    let inherited = |node| {
+        let copy = cx.ledger.copy(name, node).filter(|it| node != cx.me && it.number() < promoted)?;
+        let lag = match &own.volume {
+            Some(volume) => 1000 * (volume.changed_at - copy.volume()?.changed_at),
+            None => last(node)? - last(cx.me).unwrap_or(0),
+        };
+        Some((node, lag.max(0)))
+    };
+    cx.state.data_nodes(name).filter_map(inherited).collect()
 }
 
 fn add_sample(
@@ -398,7 +417,7 @@ fn add_sample(
             it.state == CopyState::Following || (it.state == CopyState::Waiting && it.volume().is_some())
         })
     };
-    let lag = |node| (node, u64::try_from(primary.lag(node, now).as_millis()).unwrap_or(u64::MAX));
+    let lag = |node| (node, millis(primary.lag(node, now)));
     primary.lags = cx.state.data_nodes(name).filter(follows).map(lag).collect();
     primary.samples.drain(..primary.samples.len().saturating_sub(MAX_SAMPLES));
     primary.samples.push_back(Sample { question: new_question(cx, out), at: now, number });
