@@ -23,7 +23,8 @@
 //! just have come back, and the node gets time to return.
 //!
 //! An order to power a node off cannot be withdrawn. If the node returns, its fencing pauses and the node takes nothing.
-//! The fencing goes on if the node is lost again, and ends once the order has timed out.
+//! The fencing goes on if the node is lost again, and ends once the order has timed out. The order has probably caused that
+//! loss, so the next one waits until the node is seen off: it would otherwise hit a node that has started again by itself.
 //!
 //! With two nodes both sides of a split keep quorum (`two_node`). The side that holds fewer resources then waits
 //! longer, so that only one node fences the other. A watchdog proves nothing there: it is fed as long as there is
@@ -130,7 +131,7 @@ pub struct Fencing {
     status_problems: BTreeMap<NodeId, Problem>,
     lines: Lines,
     orders: Orders,
-    /// Nodes that were seen off while the minimum delay held their fencing back.
+    /// Nodes that were seen off while their fencing, or its next order, was held back.
     found_off: BTreeSet<NodeId>,
 
     next_run: u64,

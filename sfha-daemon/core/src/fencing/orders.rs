@@ -16,6 +16,8 @@ pub(super) struct Orders {
     accepted: BTreeMap<NodeId, Time>,
     /// The episodes whose orders were given before this member got its state.
     inherited: BTreeMap<NodeId, u64>,
+    /// The episodes in which the node was a member while an order could still be carried out.
+    overtaken: BTreeMap<NodeId, u64>,
 }
 
 impl Orders {
@@ -49,6 +51,15 @@ impl Orders {
     /// This member cannot know whether that node has been off since the order.
     pub(super) fn is_inherited(&self, node: NodeId, episode: u64) -> bool {
         self.inherited.get(&node) == Some(&episode)
+    }
+
+    pub(super) fn overtake(&mut self, node: NodeId, episode: u64) {
+        self.overtaken.insert(node, episode);
+    }
+
+    /// That node has returned before an order had timed out.
+    pub(super) fn is_overtaken(&self, node: NodeId, episode: u64) -> bool {
+        self.overtaken.get(&node) == Some(&episode)
     }
 
     /// The latest time at which a device may have accepted an order for that node, or may still do so.

@@ -162,6 +162,9 @@ impl Fencing {
                 cause => cause.is_requested() && !self.orders.is_inherited(node, record.episode),
             };
             if fenced || !wanted || self.is_outdated(node, record.episode) {
+                if self.order_timeout(node, &record).is_some_and(|over| now < over) {
+                    self.orders.overtake(node, record.episode);
+                }
                 if acts {
                     self.clear_member(node, &record, now);
                 }
@@ -289,6 +292,10 @@ impl Fencing {
     /// Two nodes do not wait for their line: that would use up the head start of one of them.
     fn order(&mut self, node: NodeId, record: &Record, tried: &Try, now: Time) {
         let is_direct = self.group.two_node || record.cause.concerns_members();
+        if let Some(over) = self.next_order_at(node, record, tried).filter(|over| !is_direct && now < *over) {
+            self.wake_at(Some(over), "an earlier order may have powered a node off");
+            return self.ask_whether_off(node, now);
+        }
         let time_to_return = self.heard.contains(&node).then_some(ms(self.settings.safety.delay_ms));
         match if is_direct { Some(now) } else { self.lines.order_at(node, time_to_return) } {
             None => self.call(node, tried.level.clone(), PowerCall::Reach, now),
@@ -298,7 +305,15 @@ impl Fencing {
         }
     }
 
-    /// The minimum delay protects a node that runs, not one that is off. The levels are asked in turn, since a device may
+    /// A node that is lost again after it has overtaken an order gets as long to be seen off as after a new one.
+    fn next_order_at(&self, node: NodeId, record: &Record, tried: &Try) -> Option<Time> {
+        let waits = self.orders.is_overtaken(node, record.episode)
+            && !self.found_off.contains(&node)
+            && !self.settings.answer_is_proof(&tried.level);
+        Some(*self.lost_at.get(&node).filter(|_| waits)? + ms(self.settings.safety.verify_ms))
+    }
+
+    /// A wait protects a node that runs, not one that is off. The levels are asked in turn, since a device may
     /// have lost its power with the node.
     fn ask_whether_off(&mut self, node: NodeId, now: Time) {
         if self.runs.contains_key(&node) || self.group.members.contains(&node) || !self.settings.gates() {
@@ -439,6 +454,9 @@ impl Fencing {
             (Phase::Suspected { .. }, PowerCall::Status, Ok(Power::Off))
                 if !self.is_storm(state, node, now) =>
             {
+                self.found_off.insert(node);
+            }
+            (Phase::Fencing(_), PowerCall::Status, Ok(Power::Off)) => {
                 self.found_off.insert(node);
             }
             // Not off yet, or the call failed: asked again until the time limit.

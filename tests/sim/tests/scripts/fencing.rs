@@ -107,6 +107,21 @@ fn a_node_that_goes_off_after_its_order_has_timed_out_is_replaced_despite_the_mi
     });
 }
 
+/// Its host starts the node again at once. A second order would again be carried out after its return, and so on.
+#[test]
+fn a_node_that_starts_by_itself_after_a_late_power_off_gets_no_second_order() {
+    Script::nodes(3).leased().vip_on(1).fencing(LATE).run(|s| {
+        return_after_the_order(s);
+        s.allow(Delay::PowerOff(1));
+        s.until(|s| !s.is_ordered_off(1));
+        s.delay(Delay::Daemon(1));
+        s.power_on(1);
+        s.throughout(secs(9), |s| !s.is_ordered_off(1));
+        s.start_daemon(1);
+        s.until(|s| s.holds(1, "vip"));
+    });
+}
+
 fn keep_from_node_3(s: &mut Run) {
     let home = vec!["node1".to_owned(), "node2".to_owned()];
     s.configure(1, |it| {

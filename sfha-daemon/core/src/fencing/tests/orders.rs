@@ -46,6 +46,22 @@ fn an_answer_from_before_the_return_proves_nothing() {
 }
 
 #[test]
+fn the_order_after_a_return_waits_until_the_node_is_seen_off_or_the_time_is_over() {
+    for (power, answers) in [(Power::Off, 1), (Power::On, 20)] {
+        let mut group = ordered();
+        group.come_back(3);
+        group.answer(3, Ok(Power::Unknown));
+        group.lose(3);
+        for _ in 0..answers {
+            assert_eq!(group.calls(), [(1, 3, PowerCall::Status)]);
+            group.answer(3, Ok(power));
+            group.pass(SECOND);
+        }
+        assert_eq!(group.calls(), [(1, 3, PowerCall::Off)]);
+    }
+}
+
+#[test]
 fn a_node_that_is_left_alone_ends_its_own_fencing() {
     let mut group = ordered();
     group.answer(3, Ok(Power::Unknown));
