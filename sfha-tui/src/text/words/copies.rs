@@ -115,7 +115,7 @@ pub fn wear(service: &ServiceStatus) -> Option<String> {
         .max_by_key(|it| it.written_bytes_per_day)?;
     let interval =
         most.advised_interval_ms.map_or_else(|| "no-value".to_owned(), |ms| format!("{}s", ms / 1000));
-    Some(t!("volume-wear", bytes = format::bytes(most.written_bytes_per_day?), interval = interval))
+    Some(t!("volume-wear", bytes = format::size(most.written_bytes_per_day?), interval = interval))
 }
 
 /// Where to repair the files of a service that runs nowhere.
