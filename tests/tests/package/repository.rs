@@ -84,7 +84,7 @@ pub fn page_block(line: &str) -> Vec<String> {
     blocks.into_iter().find(|block| block.iter().any(|found| found == line)).unwrap()
 }
 
-fn succeeds(command: &mut Command) -> Output {
+pub fn succeeds(command: &mut Command) -> Output {
     let output = command.output().unwrap();
     assert!(output.status.success(), "{command:?}: {}", String::from_utf8_lossy(&output.stderr));
     output

@@ -1,9 +1,12 @@
 //! `sfhad install`: a node whose programs come from `cargo install`, in a cluster with one that has the package.
 
-use sfha_tests::cluster::{Cluster, MAX_WAIT, NOTED_UNIT, VIP};
-use sfha_tests::lab::{LabOptions, Node, wait_until};
+use std::process::Command;
 
-use crate::repository::{Publisher, page_block};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, NOTED_UNIT, VIP, target_folder};
+use sfha_tests::lab::{LabOptions, Node, wait_until};
+use sfha_tests::pages::root;
+
+use crate::repository::{Publisher, page_block, succeeds};
 
 /// Where cargo would have put the programs: in root's home, which the units hide.
 const BUILT: &str = "/root/built";
@@ -32,6 +35,32 @@ fn a_node_without_the_package_joins_serves_and_changes_to_the_package() {
     refused(node, "systemctl is-active sfha sfha-wg sfha-guard", "inactive");
     node.sh("apt install sfha; systemctl start sfha").unwrap();
     cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
+    cluster.down().unwrap();
+}
+
+/// Cargo clones this repository, so it builds the last commit. It does not optimise, to save time.
+#[test]
+#[ignore = "needs root"]
+fn programs_from_a_git_url_form_a_cluster() {
+    let block = page_block("sfhad install");
+    let line = block.iter().find(|line| line.starts_with("cargo install")).unwrap();
+    let installed = tempfile::tempdir().unwrap();
+    succeeds(
+        Command::new("sh")
+            .args(["-c", &line.replace("URL", "\"file://$PWD\"")])
+            .current_dir(root())
+            .env("CARGO_INSTALL_ROOT", installed.path())
+            .env("CARGO_TARGET_DIR", target_folder().join("from-git"))
+            .env("CARGO_PROFILE_RELEASE_OPT_LEVEL", "0"),
+    );
+    let cluster = Cluster::fresh(LabOptions::unique("git").nodes(2)).unwrap();
+    for node in [cluster.node(0), cluster.node(1)] {
+        let built = node.disk().join(BUILT.trim_start_matches('/'));
+        succeeds(Command::new("cp").arg("-r").arg(installed.path().join("bin")).arg(built));
+        node.sh(&format!("dpkg --force-unsafe-io --purge sfha; groupdel sfha; {BUILT}/sfhad install"))
+            .unwrap();
+    }
+    serves(&cluster);
     cluster.down().unwrap();
 }
 
