@@ -154,6 +154,9 @@ struct Up {
     /// A power cut loses the writes that were not synced
     #[arg(long)]
     volatile_disks: bool,
+    /// Boot the Debian that is unpacked in this folder, instead of this machine's
+    #[arg(long, value_name = "ROOT")]
+    system: Option<PathBuf>,
     /// Return when it is up; `down` ends it
     #[arg(long, short)]
     detach: bool,
@@ -247,6 +250,9 @@ fn hold(up: &Up) -> Result<()> {
     let mut options = LabOptions::named(&up.name).nodes(up.nodes);
     if up.volatile_disks {
         options = options.with_volatile_disks();
+    }
+    if let Some(root) = &up.system {
+        options = options.of_system(root);
     }
     for package in &up.deb {
         options = options.package(package);
