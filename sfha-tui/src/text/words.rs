@@ -522,7 +522,7 @@ pub fn kept(status: &ClusterStatus, constraint: &ConstraintStatus) -> (Tone, Str
 /// Memory and processor time of the daemon.
 pub fn load(load: &Load) -> String {
     let cpu = load.cpu.map(|share| t!("load-cpu", share = format::share(share)));
-    let memory = load.memory_bytes.map(format::size);
+    let memory = load.memory_bytes.map(format::bytes);
     let age = format::age(i64::try_from(load.uptime_s).unwrap_or(i64::MAX));
     let since = t!("load-since", age = age);
     cpu.into_iter().chain(memory).chain([since]).collect::<Vec<_>>().join(", ")
