@@ -32,9 +32,9 @@ services:
   web:
     image: &image docker.io/library/nginx
     command: sh -c 'busybox httpd -h /www; busybox tail -n+1 -f /node/wiki'
-    environment: {DB_PASS: hush-of-wiki}
+    environment: {DB_PASS: hush-of-wiki, DB_NAME: "\${DB:-empty}", PRICE: "5\$\$"}
     ports: ["8080:80"]
-    volumes: ["/root:/node:ro", "files:/files"]
+    volumes: ["/root:/node:ro", "files:/files", "\${SPOOL:-/run/other}:/spool"]
     stop_signal: SIGKILL
   terminal:
     {image: *image, command: busybox tail -n+1 -f /node/terminal, tty: true, volumes: ["/root:/node:ro"], stop_signal: SIGKILL}
@@ -43,7 +43,7 @@ volumes: {files: {}}
 END
 echo 'services: {a: {image: a, ports: ["82:80"], volumes: ["./data:/data"]}}' >/opt/idle/docker-compose.yml
 systemctl start shop redis-server; cd /srv/wiki; cp compose.yaml prod.yaml; echo A=b >prod.env
-docker-compose -p prod -f prod.yaml --env-file prod.env up -d
+DB=real SPOOL=/run/spool docker-compose -p prod -f prod.yaml --env-file prod.env up -d
 "#;
 
 fn call<T: DeserializeOwned>(cluster: &Cluster, node: usize, method: &str, params: Value) -> T {
@@ -132,6 +132,8 @@ fn services_are_found_and_their_logs_are_read_from_another_node() {
         ("--project-name", "COMPOSE_PROJECT_NAME=prod"),
         ("--file", "COMPOSE_FILE=prod.yaml"),
         ("--env-file", "A=b"),
+        ("DB_NAME", "DB=real"),
+        ("/spool", "SPOOL=/run/spool"),
     ] {
         for command in ["service add wiki compose:/srv/wiki --local-data", "apply /root/wiki.yml"] {
             let said = holder.sh(&format!("! sfha {command} --yes 2>&1")).unwrap();

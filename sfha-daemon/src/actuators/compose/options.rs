@@ -1,5 +1,5 @@
-//! Projects that were started with `-p`, `-f` or `--env-file`. sfha passes none of these, and would run them on other
-//! volumes or with other settings.
+//! Projects that were started with `-p`, `-f`, `--env-file` or variables of a shell. sfha passes none of these, and would
+//! run them on other volumes or with other settings.
 
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
@@ -9,6 +9,7 @@ use sfha_core::refusal::invalid;
 use sfha_proto::Failure;
 
 use super::model::Model;
+use super::mounts::Mount;
 use super::{Project, inputs, mounts};
 use crate::io::docker::{self, Container};
 use crate::storage::files;
@@ -58,7 +59,31 @@ fn check(container: &Container, model: &Model) -> Result<(), Failure> {
     if wanted.iter().any(|(name, value)| variables.get(name) != Some(value)) {
         return Err(invalid("--env-file", used, "project-other-variables"));
     }
-    Ok(())
+    let changed = first_change(container, model).filter(|_| container.state.running);
+    changed.map_or(Ok(()), |name| Err(invalid(container.service(), name, "project-other-value")))
+}
+
+/// The name of a variable, or the target of a written folder, for which the container has another value than its files.
+fn first_change<'a>(container: &'a Container, model: &'a Model) -> Option<&'a str> {
+    let service = model.service(container.service());
+    // The versions of Compose differ in whether they double a `$`.
+    let differs = |(name, used): &(&str, &str)| {
+        service["environment"][*name].as_str().is_some_and(|it| it.replace('$', "") != used.replace('$', ""))
+    };
+    let is_elsewhere = |mount: &Mount<'_>| {
+        let used = container
+            .mounts
+            .iter()
+            .flatten()
+            .find(|it| Path::new(&it.destination) == Path::new(mount.target));
+        let source = mount.source.filter(|it| mount.is_written && it.starts_with('/'));
+        source.zip(used).is_some_and(|(source, used)| {
+            mounts::resolved(&source.replace("$$", "$")) != mounts::resolved(&used.source)
+        })
+    };
+    let folder =
+        || Some(mounts::list(&service["volumes"]).filter_map(Mount::read).find(is_elsewhere)?.target);
+    container.variables().find(differs).map(|(name, _)| name).or_else(folder)
 }
 
 /// Whether Compose reads the `used` files by itself. Version 1 records paths as they were typed, so only names count.
