@@ -825,6 +825,7 @@ error-not-found = { $kind ->
         [node] “sfha nodes” lists the nodes.
         [stonith] To set it up: sfha stonith setup
         [qdevice] To set one up: sfha qdevice setup HOST
+        [alert] “sfha alert list” lists the targets.
         [vip] “sfha vip list” lists the VIPs.
         [peer] “sfha mesh status” lists the peers.
         [token] “sfha mesh tokens” lists the tokens.

@@ -841,6 +841,7 @@ error-not-found = { $kind ->
         [node] « sfha nodes » liste les nœuds.
         [stonith] Pour le mettre en place : sfha stonith setup
         [qdevice] Pour en mettre un en place : sfha qdevice setup HÔTE
+        [alert] « sfha alert list » liste les destinataires.
         [vip] « sfha vip list » liste les VIP.
         [peer] « sfha mesh status » liste les pairs.
         [token] « sfha mesh tokens » liste les jetons.

@@ -89,7 +89,7 @@ impl<'t> Findings<'t> {
 
     /// All findings, in the order of the text.
     pub fn into_vec(mut self) -> Vec<Finding> {
-        self.found.iter_mut().for_each(hide_url_in_key);
+        self.found.iter_mut().for_each(hide_misplaced_url);
         self.found.sort_by_key(|finding| (finding.line, finding.column));
         self.found
     }
@@ -121,17 +121,22 @@ impl Details<'_> {
     }
 }
 
-/// A misplaced colon or brace turns a URL into a key, which a finding would quote with its secret.
-fn hide_url_in_key(finding: &mut Finding) {
-    if after_scheme(&finding.key).is_none() {
+/// A misplaced colon or brace turns a URL into a key, and a wrong indentation appends it to the value above. A finding would
+/// quote it with its secret.
+fn hide_misplaced_url(finding: &mut Finding) {
+    let is_appended = |text: &str| text.split(' ').skip(1).any(|word| after_scheme(word).is_some());
+    let is_of_alerts = finding.key.starts_with("alerts");
+    let is_in_value = finding.details.get("value").and_then(Value::as_str).is_some_and(is_appended);
+    if !is_of_alerts && !is_in_value && after_scheme(&finding.key).is_none() {
         return;
     }
-    let details = finding.details.values_mut().filter_map(|value| match value {
-        Value::String(text) => Some(text),
+    let details = finding.details.iter_mut().filter_map(|(name, value)| match value {
+        Value::String(text) if name != "path" => Some(text),
         _ => None,
     });
     for text in details.chain([&mut finding.key, &mut finding.excerpt]) {
-        if let Some(at) = after_scheme(text) {
+        // The scheme may be missing, too.
+        if let Some(at) = after_scheme(text).or_else(|| Some(text.find('/')? + 1)) {
             text.replace_range(at.., "…");
         }
     }
@@ -207,16 +212,19 @@ mod tests {
     }
 
     #[test]
-    fn a_url_in_the_place_of_a_key_is_not_quoted() {
+    fn a_misplaced_url_is_not_quoted() {
         for text in [
             "alerts: {URL}",
             "alerts:\n  targets:\nURL: phone",
             "alerts:\n  targets:\n  URL: phone",
             "alerts: {targets: {URL: a, URL: b}}",
+            "alerts:\n  language: en\n    URL",
+            "cluster:\n  failback: true\n    URL",
+            "alerts:\n  targets:\n    a.example/hush: phone",
         ] {
             let text = text.replace("URL", "https://a.example/hush");
             let found = format!("{:?}", crate::check(&text, &crate::Context::default()).findings);
-            assert!(found.contains("https://…") && !found.contains("hush"), "{found}");
+            assert!(found.contains("/…") && !found.contains("hush"), "{found}");
         }
     }
 

@@ -4,14 +4,15 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 use serde_json::Value;
 use sfha_proto::ErrorCode;
 
+use crate::text::escape::without_url;
 use crate::text::problem::Problem;
 use crate::text::t;
 
 /// The error as a [`Problem`] with exit status 2.
 pub fn problem(error: &clap::Error) -> Problem {
-    let get = |kind| error.get(kind).map(plain);
+    let get = |kind| error.get(kind).map(|it| without_url(&plain(it)));
     let argument = get(ContextKind::InvalidArg).unwrap_or_default();
-    let value = get(ContextKind::InvalidValue).unwrap_or_default();
+    let value = error.get(ContextKind::InvalidValue).map(plain).unwrap_or_default();
     let message = match error.kind() {
         ErrorKind::InvalidSubcommand => {
             t!("usage-unknown-command", name = get(ContextKind::InvalidSubcommand).unwrap_or_default())
@@ -94,5 +95,25 @@ fn list(value: &ContextValue) -> Vec<String> {
         ContextValue::StyledStrs(texts) => texts.iter().map(ToString::to_string).collect(),
         ContextValue::Number(number) => vec![number.to_string()],
         _ => Vec::new(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use sfha_proto::Failure;
+
+    use super::*;
+
+    #[test]
+    fn a_misplaced_url_is_not_quoted() {
+        let url = "https://a.example/hush";
+        let refused = |line: &str| {
+            problem(&crate::cli::command().try_get_matches_from(line.split(' ').chain([url])).unwrap_err())
+        };
+        let unknown = Failure::new(ErrorCode::NotFound).with("kind", "alert").with("name", url);
+        for problem in [refused("sfha alert"), refused("sfha alert add my phone"), unknown.into()] {
+            let shown = format!("{problem:?}");
+            assert!(shown.contains("https://…") && !shown.contains("hush"), "{shown}");
+        }
     }
 }

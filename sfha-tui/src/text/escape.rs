@@ -7,6 +7,11 @@ pub fn visible(text: &str) -> String {
     escaped(text, |_| false)
 }
 
+/// For a word that stands in the wrong place of a command. It may be the URL of an alert, which holds a secret.
+pub fn without_url(word: &str) -> String {
+    word.split_once("://").map_or_else(|| word.to_owned(), |(scheme, _)| format!("{scheme}://…"))
+}
+
 /// A line of another program's log. Its colours are dropped, since their escapes would hide the text.
 pub fn log_text(text: &str) -> String {
     let mut parts = text.trim_end().split("\x1b[");

@@ -6,6 +6,7 @@ use sfha_proto::documents::{ErrorReport, Failed, sorted};
 use sfha_proto::{ErrorCode, Failure};
 
 use crate::text::arguments::{ABSENT, arguments, text};
+use crate::text::escape::without_url;
 use crate::text::finding;
 use crate::text::i18n::loader;
 use crate::text::t;
@@ -102,6 +103,11 @@ impl From<Failure> for Problem {
         let loader = loader();
         let id = if loader.has(&id) { id } else { "error-unknown".to_owned() };
         let mut failure = failure;
+        if let Some(Value::String(name)) =
+            failure.details.get_mut("name").filter(|_| failure.code == ErrorCode::NotFound)
+        {
+            *name = without_url(name);
+        }
         let args = arguments(&failure.details, &failure.code.as_str());
         let whole = |text: &String| !text.contains(ABSENT);
         let mut message = text(loader, &id, None, &args);
