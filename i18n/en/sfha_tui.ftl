@@ -193,6 +193,7 @@ concern-disk-stalled = The disk of { $names } is not responding.
 concern-cut-off = This node serves nothing. The resources may be active on the others.
 concern-serves-by-lease = This node keeps its resources while a majority still answers it.
 concern-no-daemon = The sfhad daemon is not responding on { $names }.
+concern-only-server = { $node } is the only server, and a witness cannot take over. To add another: sfha mesh token
 concern-standby = In standby: { $names }.
 concern-device = Qdevice { $host } is not voting for { $nodes }: { $why }.
 advice-one-node = Only one node: if it fails, nothing takes over.

@@ -195,6 +195,7 @@ concern-disk-stalled = Le disque de { $names } ne répond plus.
 concern-cut-off = Ce nœud ne sert rien. Les ressources sont peut-être actives sur les autres.
 concern-serves-by-lease = Ce nœud garde ses ressources tant qu’une majorité lui répond encore.
 concern-no-daemon = Le démon sfhad ne répond pas sur { $names }.
+concern-only-server = { $node } est le seul serveur, et un témoin ne peut pas prendre le relais. Pour en ajouter un : sfha mesh token
 concern-standby = En veille : { $names }.
 concern-device = Le qdevice { $host } ne vote pas pour { $nodes } : { $why }.
 advice-one-node = Un seul nœud : s’il tombe en panne, aucun autre ne prend le relais.

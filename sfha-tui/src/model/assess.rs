@@ -107,9 +107,16 @@ pub fn advice(status: &ClusterStatus) -> Option<String> {
         return None;
     }
     Some(match status.missing_vote()? {
+        MissingVote::Both if only_server(status).is_some() => return None,
         MissingVote::Both => t!("advice-two-votes"),
         MissingVote::Neither => t!("advice-even-votes", count = status.nodes.len()),
     })
+}
+
+/// The node beside which the cluster has only witnesses.
+fn only_server(status: &ClusterStatus) -> Option<&str> {
+    let mut servers = status.nodes.iter().filter(|it| !it.witness);
+    servers.next().filter(|_| status.nodes.len() > 1 && servers.next().is_none()).map(|it| it.name.as_str())
 }
 
 /// Warns of nodes whose resources a single failure leaves stopped, in spite of fencing.
@@ -223,6 +230,9 @@ fn nodes(status: &ClusterStatus, found: &mut Vec<Concern>) {
     report(stalled, Tone::Warn, &|_, names| t!("concern-disk-stalled", names = names));
     let standby = named(&|n| n.online && n.daemon && n.standby);
     report(standby, Tone::Warn, &|_, names| t!("concern-standby", names = names));
+    report(Vec::from_iter(only_server(status)), Tone::Warn, &|_, node| {
+        t!("concern-only-server", node = node)
+    });
 }
 
 fn vips(status: &ClusterStatus, found: &mut Vec<Concern>) {
@@ -583,6 +593,18 @@ mod tests {
                 "node2, node3 cannot take over ip: no interface eth7."
             ]
         );
+    }
+
+    #[test]
+    fn one_server_with_a_witness_needs_another_server_and_no_quorum_device() {
+        let mut status: ClusterStatus = crate::fixtures::fixture("healthy");
+        let asks_for_one =
+            |status: &ClusterStatus| concerns(status).iter().any(|it| it.text.contains("sfha mesh token"));
+        status.nodes[2].witness = true;
+        assert!(!asks_for_one(&status));
+        status.nodes.remove(1);
+        assert!(asks_for_one(&status));
+        assert_eq!(advice(&status), None);
     }
 
     #[test]
