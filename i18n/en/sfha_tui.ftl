@@ -651,14 +651,14 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [protect-address] sfha finds no free address on a private network that the servers share. Add a VIP with sfha vip add, and name it with --with.
         [protect-elsewhere] the projects would go with this service, which does not run here. Start it, or move it first: sfha failover { $name } --to { $node }
         [protect-folder] a project cannot be replicated from a folder of the system, or from one that has a mount. Move the project to a folder of its own.
-        [protect-room] all volumes together need this much in /var/lib/sfha-volumes, and { $node } has less. Make room there, exclude folders (--exclude), or choose a smaller size (--size).
+        [protect-room] all volumes together need this much in /var/lib/sfha-volumes, and { $node } has less. Make room there, exclude folders (--exclude), or give each volume a smaller size, as with --size 1G (at least 512M).
         [volume-nested] this folder, or one above it, is replicated already. To use it, give this service --with and the name of the service that replicates it.
         [volume-dropped] a folder cannot leave its volume. Remove the service, then add it again.
         [volume-size] use a size (--size) of 512M to 16T, and at least a quarter more than the data.
         [volume-shrinks] a volume cannot shrink. Give its total size, at least that in: sfha volume list
         [volume-releasing] a node still has the volume of the removed service. Wait for it, or remove that node. See: sfha status
         [volume-in-use] stop the service first.
-        [no-volume] no service of this name has a volume. To list them: sfha volume list
+        [no-volume] no service of this name has a volume. A shared folder belongs to a service of its own. To list the volumes: sfha volume list
         [no-snapshot] no node has this snapshot. To list them: sfha volume list
         [snapshot-elsewhere] the node that runs the service, or ran it last, does not have it. First move the service to the node that does: sfha failover SERVICE --to NODE
         [not-kept] name a snapshot that begins with kept-; the others expire by themselves. To list them: sfha volume list

@@ -667,14 +667,14 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [protect-address] sfha ne trouve aucune adresse libre sur un réseau privé commun aux serveurs. Ajoutez une VIP avec sfha vip add, et désignez-la avec --with.
         [protect-elsewhere] les projets seraient associés à ce service, qui ne tourne pas ici. Démarrez-le, ou basculez-le d’abord : sfha failover { $name } --to { $node }
         [protect-folder] un projet ne peut pas être répliqué depuis un dossier système, ni depuis un dossier qui contient un montage. Placez-le dans un dossier à lui.
-        [protect-room] c’est la place qu’exigent tous les volumes dans /var/lib/sfha-volumes, et { $node } en a moins. Libérez-y de la place, excluez des dossiers (--exclude), ou réduisez la taille (--size).
+        [protect-room] c’est la place qu’exigent tous les volumes réunis dans /var/lib/sfha-volumes, et { $node } en a moins. Libérez-y de la place, excluez des dossiers (--exclude), ou réduisez la taille de chaque volume, par exemple avec --size 1G (512M au minimum).
         [volume-nested] ce dossier, ou un dossier parent, est déjà répliqué. Pour l’utiliser, associez ce service (--with) à celui qui le réplique.
         [volume-dropped] un dossier ne peut pas quitter son volume. Retirez le service, puis ajoutez-le de nouveau.
         [volume-size] indiquez une taille (--size) de 512M à 16T, qui dépasse d’au moins un quart celle des données.
         [volume-shrinks] un volume ne peut pas rétrécir. Indiquez sa taille totale, au moins celle qu’affiche : sfha volume list
         [volume-releasing] un nœud a encore le volume du service retiré. Attendez-le, ou retirez ce nœud. Voir : sfha status
         [volume-in-use] arrêtez d’abord le service.
-        [no-volume] aucun service de ce nom n’a de volume. Pour les lister : sfha volume list
+        [no-volume] aucun service de ce nom n’a de volume. Un dossier partagé appartient à un service distinct. Pour lister les volumes : sfha volume list
         [no-snapshot] aucun nœud n’a cet instantané. Pour les lister : sfha volume list
         [snapshot-elsewhere] le nœud qui exécute le service, ou l’a exécuté en dernier, ne l’a pas. Déplacez d’abord le service vers le nœud qui l’a : sfha failover SERVICE --to NŒUD
         [not-kept] indiquez un instantané qui commence par kept- ; les autres expirent d’eux-mêmes. Pour les lister : sfha volume list
