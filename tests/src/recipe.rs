@@ -21,7 +21,9 @@ pub fn follow(cluster: &Cluster, page: &str, heading: &str) -> Result<()> {
     let (all, first) = (cluster.lab().nodes(), &cluster.lab().nodes()[..1]);
     for block in section.split("```").skip(1).step_by(2) {
         let (_, body) = block.split_once('\n').context("an empty block")?;
-        match body.strip_prefix("# ").and_then(|file| file.split_once('\n')) {
+        // A comment names the file. In a script, it follows the line of the interpreter.
+        let script = body.split_once('\n').filter(|_| body.starts_with("#!")).map(|(_, rest)| rest);
+        match script.unwrap_or(body).strip_prefix("# ").and_then(|file| file.split_once('\n')) {
             Some((CONFIG, text)) => {
                 // Hooks are not shared.
                 let nodes = if text.starts_with("hooks:") { all } else { first };
@@ -29,7 +31,10 @@ pub fn follow(cluster: &Cluster, page: &str, heading: &str) -> Result<()> {
                     node.write_file(CONFIG, &format!("{}\n{text}", node.read_file(CONFIG)?))
                 })?;
             }
-            Some((path, text)) if path.starts_with('/') => on_each(all, |node| node.write_file(path, text))?,
+            Some((path, text)) if path.starts_with('/') => {
+                anyhow::ensure!(!text.starts_with("#!"), "{path} would not run as a reader pastes it");
+                on_each(all, |node| node.write_file(path, script.map_or(text, |_| body)))?;
+            }
             _ => {
                 for (number, line) in typed(block) {
                     let nodes = match block.lines().nth(number).and_then(|line| line.split_once(" # ")) {

@@ -30,7 +30,7 @@ fn an_application_runs_again_from_its_nightly_backup_and_gets_copies() {
         .unwrap();
     assert_eq!(wait_in_sync(&old, &old.all()).unwrap(), 1);
     recipe::follow(&old, &page, "Chaque nuit, avec restic").unwrap();
-    old.node(0).sh("/etc/cron.daily/sfha-backup").unwrap();
+    old.node(0).sh("run-parts --exit-on-error --regex sfha-backup /etc/cron.daily").unwrap();
     let repository = old.node(0).sh("tar -cC /mnt backup | base64").unwrap();
     old.down().unwrap();
 
