@@ -219,7 +219,7 @@ mod tests {
             "alerts:\n  targets:\n  URL: phone",
             "alerts: {targets: {URL: a, URL: b}}",
             "alerts:\n  language: en\n    URL",
-            "cluster:\n  failback: true\n    URL",
+            "cluster:\n  name: prod\n    URL",
             "alerts:\n  targets:\n    a.example/hush: phone",
         ] {
             let text = text.replace("URL", "https://a.example/hush");
