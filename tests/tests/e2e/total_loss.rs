@@ -1,8 +1,8 @@
 //! The page about backups, from the nightly job to new servers.
 
-use sfha_tests::cluster::Cluster;
+use sfha_tests::cluster::{Cluster, MAX_WAIT};
 use sfha_tests::database::wait_in_sync;
-use sfha_tests::lab::LabOptions;
+use sfha_tests::lab::{LabOptions, wait_until};
 use sfha_tests::pages::root;
 use sfha_tests::recipe;
 
@@ -16,6 +16,26 @@ fn servers(label: &str) -> Cluster {
         node.sh("mkdir /mnt/backup; echo secret >/root/restic-password; systemctl daemon-reload").unwrap();
     });
     cluster
+}
+
+/// The steps of the page for a cluster that still runs. The second node is the holder.
+fn restore_in_place(cluster: &Cluster, repository: &str) {
+    let holder = cluster.node(1);
+    let copy_has = |text: &str| {
+        let read = || cluster.node(0).sh("sfha volume run git -- cat /var/lib/gitea/file");
+        wait_until(text, MAX_WAIT, || read().is_ok_and(|it| it.trim() == text)).unwrap();
+    };
+    holder.sh("echo damaged >/var/lib/gitea/file").unwrap();
+    copy_has("damaged");
+    holder.write_file("/root/repository", repository).unwrap();
+    let steps = "base64 -d /root/repository | tar -xC /mnt
+        sfha volume list | grep /var/lib/gitea
+        sfha service stop git
+        find /var/lib/gitea -mindepth 1 -delete
+        restic restore latest --target / --include /var/lib/gitea -r /mnt/backup -p /root/restic-password
+        sfha service start git";
+    holder.sh(steps).unwrap();
+    copy_has("data");
 }
 
 #[test]
@@ -32,6 +52,7 @@ fn an_application_runs_again_from_its_nightly_backup_and_gets_copies() {
     recipe::follow(&old, &page, "Chaque nuit, avec restic").unwrap();
     old.node(0).sh("run-parts --exit-on-error --regex sfha-backup /etc/cron.daily").unwrap();
     let repository = old.node(0).sh("tar -cC /mnt backup | base64").unwrap();
+    restore_in_place(&old, &repository);
     old.down().unwrap();
 
     let new = servers("total-loss-new");
