@@ -115,5 +115,9 @@ mod tests {
             let shown = format!("{problem:?}");
             assert!(shown.contains("https://…") && !shown.contains("hush"), "{shown}");
         }
+        assert_eq!(without_url("a.example:81/hush"), "a.example:81/…");
+        for word in ["10.0.0.1/24", "./a/b", "/a.b/c", "compose:/srv/a"] {
+            assert_eq!(without_url(word), word);
+        }
     }
 }

@@ -9,7 +9,13 @@ pub fn visible(text: &str) -> String {
 
 /// For a word that stands in the wrong place of a command. It may be the URL of an alert, which holds a secret.
 pub fn without_url(word: &str) -> String {
-    word.split_once("://").map_or_else(|| word.to_owned(), |(scheme, _)| format!("{scheme}://…"))
+    let is_host = |it: &str| it.starts_with(char::is_alphanumeric) && it.contains('.');
+    match (word.split_once("://"), word.split_once('/')) {
+        (Some((scheme, _)), _) => format!("{scheme}://…"),
+        // A number is the prefix of an address.
+        (None, Some((host, path))) if is_host(host) && path.parse::<u8>().is_err() => format!("{host}/…"),
+        _ => word.to_owned(),
+    }
 }
 
 /// A line of another program's log. Its colours are dropped, since their escapes would hide the text.
