@@ -651,7 +651,7 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [protect-address] sfha finds no free address on a private network that the servers share. Add a VIP with sfha vip add, and name it with --with.
         [protect-elsewhere] the projects would go with this service, which does not run here. Start it, or move it first: sfha failover { $name } --to { $node }
         [protect-folder] a project cannot be replicated from a folder of the system, or from one that has a mount. Move the project to a folder of its own.
-        [protect-room] all volumes together need this much in /var/lib/sfha-volumes, and { $node } has less. Make room there, exclude folders (--exclude), or give each volume a smaller size, as with --size 1G (at least 512M).
+        [protect-room] all volumes together need this much in /var/lib/sfha-volumes, and { $node } has less. Make room there, exclude folders (--exclude), or give each volume a smaller size (--size, at least 512M).
         [volume-nested] this folder, or one above it, is replicated already. To use it, give this service --with and the name of the service that replicates it.
         [volume-dropped] a folder cannot leave its volume. Remove the service, then add it again.
         [volume-size] use a size (--size) of 512M to 16T, and at least a quarter more than the data.
@@ -3921,6 +3921,7 @@ ask-verification = Without a conversion, the rebuild only compares this copy wit
 done-conversion = The copy on { $node } now has the new layout. When you no longer need its earlier snapshots, delete /var/lib/sfha-volumes/{ $name }.img.sfha-old-* on that node.
 plan-volume-time = At { $rate }, that takes about { $copy }. The application then restarts, with a pause of about { $stop }; large files that keep changing make it longer.
 transfer = { $bytes } of { $total }, { $rate }, about { $time } left.
+volume-run-other = { $path } is not in this snapshot, so its files may be old or changing. To back it up, name the volume { $name }.
 volume-run-stale = { $node } has no copy of { $name } that is known to be up to date, so the program was not run.
 volume-run-stale-next = Run it on a node that has quorum and is in sync: sfha volume list
 volume-run-failed = The program was not run, because no snapshot could be taken: { $problem }.

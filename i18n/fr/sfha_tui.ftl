@@ -667,7 +667,7 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [protect-address] sfha ne trouve aucune adresse libre sur un réseau privé commun aux serveurs. Ajoutez une VIP avec sfha vip add, et désignez-la avec --with.
         [protect-elsewhere] les projets seraient associés à ce service, qui ne tourne pas ici. Démarrez-le, ou basculez-le d’abord : sfha failover { $name } --to { $node }
         [protect-folder] un projet ne peut pas être répliqué depuis un dossier système, ni depuis un dossier qui contient un montage. Placez-le dans un dossier à lui.
-        [protect-room] c’est la place qu’exigent tous les volumes réunis dans /var/lib/sfha-volumes, et { $node } en a moins. Libérez-y de la place, excluez des dossiers (--exclude), ou réduisez la taille de chaque volume, par exemple avec --size 1G (512M au minimum).
+        [protect-room] c’est la place qu’exigent tous les volumes réunis dans /var/lib/sfha-volumes, et { $node } en a moins. Libérez-y de la place, excluez des dossiers (--exclude), ou réduisez la taille de chaque volume (--size, 512M au minimum).
         [volume-nested] ce dossier, ou un dossier parent, est déjà répliqué. Pour l’utiliser, associez ce service (--with) à celui qui le réplique.
         [volume-dropped] un dossier ne peut pas quitter son volume. Retirez le service, puis ajoutez-le de nouveau.
         [volume-size] indiquez une taille (--size) de 512M à 16T, qui dépasse d’au moins un quart celle des données.
@@ -3939,6 +3939,7 @@ ask-verification = Sans conversion, la reconstruction se borne à comparer cette
 done-conversion = La copie de { $node } a maintenant la nouvelle disposition. Quand ses anciens instantanés ne serviront plus, supprimez /var/lib/sfha-volumes/{ $name }.img.sfha-old-* sur ce nœud.
 plan-volume-time = À { $rate }, comptez environ { $copy }. L’application redémarre ensuite, après une pause d’environ { $stop } ; de gros fichiers modifiés sans cesse l’allongent.
 transfer = { $bytes } sur { $total }, { $rate }, encore { $time } environ.
+volume-run-other = { $path } n’est pas dans cet instantané : ses fichiers peuvent être anciens ou en cours de modification. Pour le sauvegarder, indiquez le volume { $name }.
 volume-run-stale = { $node } n’a pas de copie de { $name } reconnue à jour : le programme n’a pas été lancé.
 volume-run-stale-next = Lancez-le sur un nœud à jour qui a le quorum : sfha volume list
 volume-run-failed = Le programme n’a pas été lancé, faute d’instantané : { $problem }.

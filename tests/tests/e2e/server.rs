@@ -141,6 +141,12 @@ impl Scene {
         self.survives_a_power_cut();
     }
 
+    fn warns_of_a_backup_through_the_wrong_volume(&self) {
+        let said = |name| self.run(&format!("sfha volume run {name} -- test -d /data/media/photos"));
+        assert!(said("photos").contains("media-files"));
+        assert_eq!(said("media-files"), "");
+    }
+
     fn survives_a_move_and_reboots(&mut self) {
         self.write(ADDRESS, "move.");
         self.run("sfha failover server");
@@ -194,6 +200,7 @@ impl Scene {
 fn a_whole_server_is_protected_and_given_back_on_debian_13() {
     let mut scene = Scene::new("server");
     scene.protect();
+    scene.warns_of_a_backup_through_the_wrong_volume();
     scene.names_the_command_for_a_missing_tie();
     scene.survives_a_power_cut();
     scene.survives_a_typo_and_an_update();

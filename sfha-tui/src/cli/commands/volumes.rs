@@ -4,6 +4,7 @@ use std::ffi::OsString;
 
 use jiff::Timestamp;
 use serde_json::Value;
+use sfha_core::config::volume::is_inside;
 use sfha_core::refusal::invalid;
 use sfha_proto::documents::{self, versioned};
 use sfha_proto::message::method;
@@ -81,6 +82,13 @@ async fn run_program(global: &Global, name: &str, command: Vec<OsString>) -> Res
     }
     if !nix::unistd::geteuid().is_root() {
         return Err(Failure::new(ErrorCode::NotPermitted).with("user", user()).into());
+    }
+    for other in status.services.iter().filter(|it| it.name != name) {
+        if let Some(path) =
+            command.iter().filter_map(|it| it.to_str()).find(|it| is_inside(it, &other.folders))
+        {
+            super::note((Tone::Warn, t!("volume-run-other", path = path, name = other.name.as_str())));
+        }
     }
     Err(programs::daemon(&[["volume-run", name, "--"].map(OsString::from).into(), command].concat()))
 }
