@@ -222,9 +222,10 @@ mod tests {
             "cluster:\n  name: prod\n    URL",
             "alerts:\n  targets:\n    a.example/hush: phone",
         ] {
+            let hidden = if text.contains("URL") { "https://…" } else { "BadName" };
             let text = text.replace("URL", "https://a.example/hush");
             let found = format!("{:?}", crate::check(&text, &crate::Context::default()).findings);
-            assert!(found.contains("/…") && !found.contains("hush"), "{found}");
+            assert!(found.contains(hidden) && !found.contains("hush"), "{found}");
         }
     }
 
