@@ -232,6 +232,8 @@ fn a_backup_sees_one_moment_through_restarts_and_a_move() {
     first.catch_up_with(&second);
     // The snapshot of a program that has ended goes, and the other one stays.
     let running = first.host.sh(&format!("ls {TOP}/lent; /run/sfhad volume-run app true"));
+    // A snapshot that was deleted can stay readable where it is mounted.
+    assert_ne!(running, "");
     wait_for(running, || first.host.sh(&format!("ls {TOP}/lent")));
     for ended in backups.map(|it| it.wait_with_output().unwrap()) {
         assert_eq!((ended.status.code(), &ended.stdout[..]), (Some(7), &b"old\nold\n"[..]));
