@@ -628,7 +628,7 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         } lacks the image. Correct its name, or first run there: docker compose pull; docker compose build
         [project-other-name] the project was started under this name, which its volumes have. Add to its .env: COMPOSE_PROJECT_NAME={ $value }
         [project-other-files] the project was started from other files than sfha would read. Add to its .env: COMPOSE_FILE={ $value }
-        [project-other-value] sfha would restart this container with another value for that variable, or with another folder at that path. Put the variables of your shell into the project's .env, and replace ~ with the full path. If you have edited the files, run docker compose up -d first.
+        [project-other-value] sfha would restart this container with another value for that variable, or with another folder at that path. Put the variables of your shell into the project's .env, and replace ~ with the full path. If you have edited the files, first start the project again with your usual command.
         [project-other-variables] sfha only reads the project's .env. Copy the variables of this file into it.
         [project-slow] Compose takes too long to read the project.
         [project-path] give the absolute path of the project's folder, such as compose:/srv/wiki.

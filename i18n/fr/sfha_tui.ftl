@@ -644,7 +644,7 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         }. Corrigez son nom, ou lancez-y d’abord : docker compose pull; docker compose build
         [project-other-name] le projet a été lancé sous ce nom, que portent ses volumes. Ajoutez à son .env : COMPOSE_PROJECT_NAME={ $value }
         [project-other-files] le projet a été lancé avec d’autres fichiers que ceux par défaut. Ajoutez à son .env : COMPOSE_FILE={ $value }
-        [project-other-value] sfha relancerait ce conteneur avec une autre valeur pour cette variable, ou un autre dossier à cet emplacement. Placez les variables de votre shell dans le .env du projet, et remplacez ~ par le chemin complet. Si vous avez modifié les fichiers, lancez d’abord docker compose up -d.
+        [project-other-value] sfha relancerait ce conteneur avec une autre valeur pour cette variable, ou un autre dossier à cet emplacement. Placez les variables de votre shell dans le .env du projet, et remplacez ~ par le chemin complet. Si vous avez modifié les fichiers, relancez d’abord le projet avec votre commande habituelle.
         [project-other-variables] sfha ne lit que le .env du projet. Copiez-y les variables de ce fichier.
         [project-slow] Compose met trop de temps à lire le projet.
         [project-path] indiquez le chemin absolu du dossier du projet, par exemple compose:/srv/wiki.
