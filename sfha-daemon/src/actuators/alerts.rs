@@ -156,8 +156,44 @@ async fn call(request: RequestBuilder) -> Result<(), NotSent> {
 #[cfg(test)]
 mod tests {
     use sfha_core::alerts::Message;
+    use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
+    use tokio::net::TcpListener;
 
     use super::*;
+
+    /// The outcome of a request to a receiver that answers with this status, which headers may follow, and this body.
+    async fn answered(head: &str, body: &str) -> Result<(), NotSent> {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let request = http::client(None).unwrap().get(format!("http://{}/", listener.local_addr().unwrap()));
+        let receiver = async {
+            let mut lines = BufReader::new(listener.accept().await.unwrap().0).lines();
+            while lines.next_line().await.unwrap().is_some_and(|line| !line.is_empty()) {}
+            let answer = format!("HTTP/1.1 {head}\r\nContent-Length: {}\r\n\r\n{body}", body.len());
+            lines.get_mut().write_all(answer.as_bytes()).await.unwrap();
+        };
+        tokio::join!(call(request), receiver).0
+    }
+
+    #[tokio::test]
+    async fn a_refusal_gives_the_pause_that_each_service_asks_for_and_spares_the_next_message() {
+        let telegram = r#"{"ok":false,"error_code":429,"parameters":{"retry_after":35}}"#;
+        let ntfy = r#"{"code":42901,"http":429,"error":"limit reached"}"#;
+        for (head, body, seconds, extent) in [
+            ("429 Too Many Requests\r\nRetry-After: 30", "rate_limited", 30, Extent::Target),
+            ("429 Too Many Requests", telegram, 35, Extent::Target),
+            ("429 Too Many Requests", ntfy, 0, Extent::Target),
+            ("503 Service Unavailable\r\nRetry-After: 86400", "", MAX_RETRY_AFTER_S, Extent::Target),
+            ("302 Found\r\nLocation: /login", "", 0, Extent::Target),
+            ("404 Not Found", "no_service", 0, Extent::Target),
+            ("400 Bad Request", "invalid_payload", 0, Extent::Message),
+            ("413 Content Too Large", "", 0, Extent::Message),
+        ] {
+            let refused = answered(head, body).await.unwrap_err();
+            assert_eq!((refused.pause.as_secs(), refused.extent), (seconds, extent), "{head}");
+            assert_eq!(refused.error, CheckError::Other(format!("status-{}", &head[..3])));
+        }
+        answered("204 No Content", "").await.unwrap();
+    }
 
     #[test]
     fn a_long_text_with_markup_stays_text_and_within_each_limit() {
