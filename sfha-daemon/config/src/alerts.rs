@@ -1,4 +1,4 @@
-//! The URL of a target of alerts. Its scheme tells the kind of the target.
+//! Parses the URL of an alert target. The scheme of the URL decides the kind of target.
 
 use http::Uri;
 use percent_encoding::percent_decode_str;
@@ -12,7 +12,7 @@ const MAX_URL_BYTES: usize = 2048;
 
 #[derive(Debug, Clone)]
 pub enum Target {
-    /// The URL is without its prefix.
+    /// A target that is called over HTTP. `url` lacks the prefix that names the kind, such as `ntfy+`.
     Http {
         kind: TargetKind,
         url: Secret<String>,
@@ -80,7 +80,8 @@ fn refused(reason: &str) -> Failure {
     Failure::new(ErrorCode::InvalidParameter).with("parameter", "url").with("reason", reason)
 }
 
-/// A password with a slash looks like a host with a bad port.
+/// Whether the URL has a host and, if it has a port, a valid one. An unescaped slash in a password makes the login look
+/// like a host with a bad port.
 fn has_server(uri: &Uri) -> bool {
     uri.authority().is_some_and(|it| {
         !it.host().is_empty() && it.port_u16().map_or(it.as_str().ends_with(it.host()), |port| port > 0)
@@ -91,7 +92,8 @@ fn decoded(text: &str) -> String {
     percent_decode_str(text).decode_utf8_lossy().into_owned()
 }
 
-/// A plus sign stays, because addresses of mail have it.
+/// The decoded values of a query parameter, split at commas. A plus sign is not decoded to a space, because mail
+/// addresses may contain one.
 fn values(uri: &Uri, key: &str) -> Vec<String> {
     let pairs = uri.query().unwrap_or_default().split('&').filter_map(|it| it.split_once('='));
     pairs
@@ -111,7 +113,7 @@ fn mail(uri: &Uri) -> Option<Mail> {
     let (tls, port) = match (uri.scheme_str()?, values(uri, "tls").concat().as_str()) {
         ("smtps", "") => (Tls::FromTheStart, 465),
         ("smtp", "") => (Tls::Start, 587),
-        // No password travels in the clear.
+        // TLS can only be turned off without a login, so that no password travels in the clear.
         ("smtp", "no") if login.is_none() => (Tls::None, 25),
         _ => return None,
     };
@@ -139,7 +141,7 @@ fn mail(uri: &Uri) -> Option<Mail> {
 /// # Errors
 /// `invalid-parameter`.
 pub fn add(settings: &mut AlertSettings, params: &AlertAddParams) -> Result<(), Failure> {
-    // First, so that a URL in the place of the name is not quoted.
+    // The URL is checked first: if the two arguments are swapped, the error about the name would quote the URL.
     Target::parse(params.url.reveal())?;
     check_name("name", &params.name)?;
     if settings.is_default() {

@@ -121,8 +121,8 @@ impl Details<'_> {
     }
 }
 
-/// A misplaced colon or brace turns a URL into a key, and a wrong indentation appends it to the value above. A finding would
-/// quote it with its secret.
+/// Cuts the secret part off a URL that the finding would quote. A misplaced colon or brace turns a URL into a key, and
+/// a wrong indentation appends the URL to the value above.
 fn hide_misplaced_url(finding: &mut Finding) {
     let is_appended = |text: &str| text.split(' ').skip(1).any(|word| after_scheme(word).is_some());
     let is_of_alerts = finding.key.starts_with("alerts");
@@ -135,7 +135,7 @@ fn hide_misplaced_url(finding: &mut Finding) {
         _ => None,
     });
     for text in details.chain([&mut finding.key, &mut finding.excerpt]) {
-        // The scheme may be missing, too.
+        // If the URL has no scheme, the text is cut after its first slash.
         if let Some(at) = after_scheme(text).or_else(|| Some(text.find('/')? + 1)) {
             text.replace_range(at.., "…");
         }
@@ -161,7 +161,7 @@ fn excerpt(text: &str, at: Mark) -> String {
 /// That is determined by indentation, which also works for invalid YAML.
 fn secret_from(text: &str, start: usize, line: &str) -> Option<usize> {
     if let Some(end) = secret_key(line) {
-        // That word may be in a URL, or in a comment after it.
+        // The word that looks like a secret key may be inside a URL, or in a comment after the URL.
         return Some(after_scheme(line).map_or(end, |url| end.min(url)));
     }
     let mut indentation = indent(line);

@@ -147,7 +147,7 @@ pub enum Entry {
     Stonith(Box<FencingSettings>),
     /// Absent if there are none.
     Providers(Providers),
-    /// Absent without settings.
+    /// Absent if all settings have their default value.
     Alerts(AlertSettings),
 }
 

@@ -47,7 +47,7 @@ static KEYS: LazyLock<Table<Hook>> = LazyLock::new(|| {
         target: HookTarget::Program { command: Vec::new(), user: None },
         body_template: None,
         timeout_ms: 10_000,
-        // They span a minute, which outlasts a failover of the receiver or its DNS.
+        // The retries span a minute, which outlasts a failover of the receiver or of its DNS.
         retries: 6,
         everywhere: false,
     };

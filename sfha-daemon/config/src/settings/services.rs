@@ -41,7 +41,8 @@ pub(super) fn read(service: &Service, check: Option<String>) -> ServiceSettings 
     }
 }
 
-/// The command that adds a service: its `defaults` and the `monitor` of its OCF agent, changed as by [`set_service`].
+/// Builds the command that adds a service. It starts from `defaults` and from the `monitor` of the OCF agent, and
+/// applies `asked` as [`set_service`] does.
 ///
 /// # Errors
 /// `invalid-parameter`
@@ -51,7 +52,8 @@ pub fn add_service(
     monitor: Option<HealthCheck>,
     mut asked: ServiceSettings,
 ) -> Result<Command, Failure> {
-    // As in a file, a new service may have an empty parameter, and `critical` beside copies.
+    // These two settings bypass `set_service`, which would drop an empty parameter and refuse `critical: no` for a
+    // database. A new service may have both, as it may in a file.
     defaults.critical = asked.critical.take().unwrap_or(defaults.critical);
     parameters_of(&mut defaults).append(&mut asked.parameters);
     let mut alone = Configured { services: [(name.to_owned(), defaults)].into(), ..Configured::default() };

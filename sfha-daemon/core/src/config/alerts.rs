@@ -11,7 +11,7 @@ pub const MAX_TARGETS: usize = 16;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AlertSettings {
     pub language: Language,
-    /// URLs, by name.
+    /// The URL of each target, by the target's name.
     #[serde(serialize_with = "sfha_proto::secret::reveal")]
     pub targets: BTreeMap<String, Secret<String>>,
 }

@@ -240,7 +240,7 @@ pub struct Service {
     /// Of a Compose project: each node has its own volumes and folders, and that is meant.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub local_data: bool,
-    /// The same for these folders only.
+    /// Like `local_data`, but only for these folders.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub exclude: Vec<String>,
     /// Preferred nodes, best first; the others follow by priority and id.
@@ -332,8 +332,8 @@ impl Service {
         }
     }
 
-    /// It has a setting that the first release lacks. All fields are named, so that a new one does not compile before it has a
-    /// [format](crate::state::format).
+    /// Whether the service has a setting that the first release lacks. The pattern names all fields, so that a new
+    /// field does not compile until it has been given a [format](crate::state::format).
     pub(crate) fn is_extended(&self) -> bool {
         let Self {
             unit,

@@ -12,7 +12,7 @@ use crate::refusal::invalid;
 /// Has the images, and their mounts.
 pub const HOME: &str = "/var/lib/sfha-volumes";
 
-/// The template of the unit of a service that only replicates a folder for Compose projects.
+/// The unit template for a service that does nothing but replicate a folder for Compose projects.
 pub const FOLDER_UNIT: &str = "sfha-folder@";
 
 pub const MAX_FOLDERS: usize = 64;
@@ -51,7 +51,7 @@ pub struct Volume {
     pub folders: Vec<String>,
     /// One that is larger already stays as it is.
     pub size: Size,
-    /// It grows beyond `size` as it fills, while all its hosts have room.
+    /// The volume grows beyond `size` as it fills, as long as all its hosts have room.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub auto_grow: bool,
     /// Time between two snapshots, if something has changed.
@@ -103,7 +103,7 @@ pub fn check_apart<'a>(folders: impl Iterator<Item = &'a String>) -> Result<(), 
     nested.map_or(Ok(()), |pair| Err(invalid("folders", pair[1], "volume-nested")))
 }
 
-/// Whether a path is one of these folders, or is in one of them.
+/// Whether `path` is one of `folders`, or lies inside one of them.
 #[must_use]
 pub fn is_inside(path: &str, folders: &[String]) -> bool {
     folders.iter().any(|folder| Path::new(path).starts_with(folder))
@@ -123,20 +123,21 @@ pub(crate) fn may_be_replicated(folder: &str) -> bool {
 pub struct Size(pub u64);
 
 impl Size {
-    /// For a volume that grows by itself: a margin of a third, and sfha's reserve.
+    /// The size for `bytes` of data in a volume that grows by itself: the data, a margin of a third (at least 1.25
+    /// GiB), and sfha's reserve.
     #[must_use]
     pub fn with_margin(bytes: u64) -> Self {
         let usable = bytes + (bytes / 3).max(1280 << 20);
         Self((usable + Self(usable + usable / 9).reserve()).next_multiple_of(1 << 30))
     }
 
-    /// The bytes that sfha keeps for its snapshots.
+    /// The bytes that sfha reserves for its snapshots in a volume of this size.
     #[must_use]
     pub fn reserve(self) -> u64 {
         (self.0 / 10).min(2 << 30)
     }
 
-    /// For any other volume.
+    /// The size for `bytes` of data in a volume that does not grow by itself: three times as much, and at least 2 GiB.
     #[must_use]
     pub fn for_data(bytes: u64) -> Self {
         Self(bytes.saturating_mul(3).div_ceil(1 << 30).max(2) << 30)
