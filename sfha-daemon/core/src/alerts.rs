@@ -1,7 +1,8 @@
 //! When an incident begins and ends, and which of its messages are still to be sent.
 //!
-//! Alerts matter most without quorum, and with full disks, so they are not in the shared state. Each node has its own
-//! [`Book`], and merges those of the others into it before it acts. The nodes act in turn, a few seconds apart.
+//! Alerts matter most when quorum is lost or disks are full, so incidents are not in the shared state. Each node has
+//! its own [`Book`], and merges the other nodes' books into it before it acts. The nodes act in turn, a few seconds
+//! apart.
 
 mod book;
 mod tracker;

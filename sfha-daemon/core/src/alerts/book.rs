@@ -1,4 +1,4 @@
-//! The incidents of the last days, and the targets that lack their messages. Two books can be merged in any order.
+//! The incidents of the last days, and which targets still lack their messages. Books can be merged in any order.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,39 +9,39 @@ use sfha_proto::status::CheckError;
 /// A message is retried for this long, in seconds.
 const DAY: i64 = 86_400;
 
-/// An incident stays after its end, so that a node that returns does not end it again.
+/// How many ended incidents the book keeps, so that a node that returns does not end them again.
 const MAX_ENDED: usize = 100;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Book {
-    /// By an id that begins with their time.
+    /// The incidents by id. An id begins with the time of the first message, so the oldest incident comes first.
     pub incidents: BTreeMap<String, Incident>,
-    /// By target: how often the outcome of its attempts has changed, and the last error.
+    /// For each target: how often the outcome of sending to it has changed, and the error of the last attempt.
     outcomes: BTreeMap<String, (u64, Option<CheckError>)>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Incident {
-    /// A Unix time.
+    /// When the incident began, as a Unix time.
     pub began: i64,
     pub troubles: BTreeSet<Trouble>,
-    /// Those that are not over.
+    /// The troubles that are not over yet.
     pub open: BTreeSet<Trouble>,
     pub messages: BTreeMap<Occasion, Message>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Message {
-    /// The node that has written it, and the Unix time at which it did.
+    /// The node that wrote the message. `written` is the Unix time at which it did so.
     pub node: String,
     pub written: i64,
     pub title: String,
     pub text: String,
-    /// The targets that have yet to get it.
+    /// The targets that have not received the message yet.
     pub pending: BTreeSet<String>,
 }
 
-/// A message for one target.
+/// A message that has yet to be sent to one target.
 #[derive(Debug, Clone)]
 pub struct Waiting {
     pub id: String,
@@ -51,7 +51,8 @@ pub struct Waiting {
 }
 
 impl Incident {
-    /// Whether the end of these troubles calls for a message. A failed drill has no end.
+    /// Whether the incident calls for a closing message once the troubles in `over` have ended. A failed drill does not
+    /// count here, because it has no end to report.
     #[must_use]
     pub fn ends_with(&self, over: &BTreeSet<Trouble>) -> bool {
         let lasts = |it: &Trouble| !matches!(it, Trouble::Drill(_));
@@ -64,7 +65,7 @@ impl Book {
         self.incidents.values().flat_map(|it| &it.open)
     }
 
-    /// The number of incidents with that trouble in the day before this one.
+    /// The number of incidents with `trouble` that began in the 24 hours before `incident`.
     pub(super) fn repeats(&self, incident: &Incident, trouble: &Trouble) -> u32 {
         let earlier =
             self.incidents.values().filter(|it| (incident.began - DAY..incident.began).contains(&it.began));
@@ -111,7 +112,7 @@ impl Book {
         }
     }
 
-    /// Forgets removed targets, the texts that all targets have, and the oldest incidents.
+    /// Forgets removed targets, the texts of messages that all targets have received, and the oldest ended incidents.
     pub fn tidy(&mut self, is_target: impl Fn(&String) -> bool) {
         self.outcomes.retain(|name, _| is_target(name));
         for message in self.incidents.values_mut().flat_map(|it| it.messages.values_mut()) {
@@ -126,7 +127,8 @@ impl Book {
         }
     }
 
-    /// Oldest first. The age of a message is not stored, so that one node with a wrong clock cannot drop it for all.
+    /// The messages that `target` still lacks, oldest first. Expired messages are skipped here but stay in the book, so
+    /// that one node with a wrong clock cannot drop them for all nodes.
     #[must_use]
     pub fn waiting(&self, target: &str, now: i64) -> Vec<Waiting> {
         let mut all = Vec::new();
@@ -145,7 +147,8 @@ impl Book {
         all
     }
 
-    /// A node that was cut off has nothing to add once it learns that the others have reported its loss.
+    /// Whether the incident is only a node's own loss of quorum, and the other nodes have reported the loss of that
+    /// node. The node that was cut off then has nothing to add.
     fn is_told_by_others(&self, incident: &Incident, target: &str) -> bool {
         let Some(begin) = incident.messages.get(&Occasion::Begin) else { return false };
         let reports_it = |other: &Incident| {
@@ -166,7 +169,7 @@ impl Book {
         }
     }
 
-    /// Of the last attempt by any node.
+    /// The error of the last attempt by any node to send to `target`.
     #[must_use]
     pub fn error(&self, target: &str) -> Option<&CheckError> {
         self.outcomes.get(target)?.1.as_ref()

@@ -11,13 +11,14 @@ use super::troubles;
 use crate::state::ClusterState;
 use crate::time::Time;
 
-/// The first message waits for the takeover, and for whatever else has the same cause.
+/// How long the first message of an incident waits for the takeover, and for other troubles with the same cause.
 const GATHER_TIME: Duration = Duration::from_secs(12);
 
-/// Between the turns of two nodes.
+/// The time between the turns of two nodes.
 const TURN: Duration = Duration::from_secs(5);
 
-/// A trouble is over once it has been gone for this long. Each repetition within a day multiplies that time.
+/// A trouble is over once it has been gone for this long.
+/// Each repetition within a day multiplies the time by `CALM_FACTOR`.
 const CALM_TIME: Duration = Duration::from_secs(20);
 const CALM_FACTOR: u32 = 4;
 const MAX_CALM_TIME: Duration = Duration::from_secs(3600);
@@ -28,7 +29,7 @@ pub enum Step {
         troubles: BTreeSet<Trouble>,
         ago: Duration,
     },
-    /// These troubles of that incident are over.
+    /// `troubles` of the incident `id` are over.
     Clear {
         id: String,
         troubles: BTreeSet<Trouble>,
@@ -40,7 +41,8 @@ pub enum Step {
 pub struct Tracker {
     /// Since when each trouble has been seen.
     present: BTreeMap<Trouble, Time>,
-    /// The troubles that are to be reported even if they end now: since when they have counted, and have been seen.
+    /// The troubles that will be reported even if they end now.
+    /// The two times are when each became due, and when it was first seen.
     due: BTreeMap<Trouble, (Time, Time)>,
     /// Since when each trouble of an open incident has been gone.
     gone: BTreeMap<Trouble, Time>,
@@ -63,7 +65,7 @@ impl Tracker {
                     status.nodes.iter().filter(|it| it.online && it.daemon).map(|it| it.name.clone()),
                 );
                 self.present.retain(|it, _| found.contains_key(it));
-                // A maintenance hides a trouble, but does not end it.
+                // Maintenance or an operation hides a trouble, but does not end it.
                 let is_hidden = |trouble: &Trouble| match trouble {
                     Trouble::Resource(name)
                     | Trouble::Copy(name)
@@ -74,7 +76,7 @@ impl Tracker {
                 let gone = book.open_troubles().filter(|it| !found.contains_key(it) && !is_hidden(it));
                 self.gone = gone.map(|it| (it.clone(), self.gone.get(it).copied().unwrap_or(now))).collect();
             }
-            // Each change of the members passes through this phase.
+            // Every change of membership passes through this phase, so nothing is forgotten here.
             Phase::Synchronising => {}
             _ => {
                 (self.met, self.gone) = Default::default();
@@ -88,14 +90,14 @@ impl Tracker {
         }
     }
 
-    /// Has a trouble reported, unless an open incident has it.
+    /// Marks a trouble as due. It will be reported unless an open incident already contains it.
     pub fn count(&mut self, trouble: Trouble, now: Time) {
         let since = self.present.get(&trouble).copied().unwrap_or(now);
         self.gone.remove(&trouble);
         self.due.entry(trouble).or_insert((now, since));
     }
 
-    /// What this node has to write into the book now, unless another node has done so.
+    /// Returns the step that this node has to write into the book now, if no other node has written it yet.
     pub fn next(&mut self, status: &ClusterStatus, book: &Book, now: Time) -> Option<Step> {
         let (open, turn) = (BTreeSet::from_iter(book.open_troubles()), TURN * rank(status));
         self.due.retain(|it, _| !open.contains(it));

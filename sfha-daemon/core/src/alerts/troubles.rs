@@ -13,24 +13,26 @@ use sfha_proto::status::{ClusterStatus, Phase, ServiceState, ServiceStatus};
 use crate::agreement::placement::Constraints;
 use crate::state::ClusterState;
 
-/// Longer than a restart of Corosync.
+/// The wait before a lost node is reported. It is longer than a restart of Corosync.
 const LOST: Duration = Duration::from_secs(5);
 
-/// Longer than one restart of a service.
+/// The wait before a failed or unhealthy service is reported. It is longer than one restart of a service.
 const BROKEN: Duration = Duration::from_secs(15);
 
-/// Longer than an upgrade of the daemon, a join, or the difference between two boots.
+/// The wait for troubles that may pass.
+/// It is longer than an upgrade of the daemon, a join, or the gap between the boots of two nodes.
 const PASSING: Duration = Duration::from_secs(60);
 
-/// A loss of protection, or a start that does not end.
+/// The wait before a loss of protection, or a start that does not end, is reported.
 const LASTING: Duration = Duration::from_secs(300);
 
-/// A node does not return from planned work.
+/// The wait before a node that does not return from planned work is reported.
 const OVERDUE: Duration = Duration::from_secs(3600);
 
 pub(super) type Troubles = BTreeMap<Trouble, Duration>;
 
-/// `met`: the nodes that this one has seen at work since it has had quorum.
+/// Returns the present troubles, each with the time that it has to last before it is reported. `met` names the nodes
+/// whose daemons this node has seen since it gained quorum.
 pub(super) fn find(state: &ClusterState, status: &ClusterStatus, met: &BTreeSet<String>) -> Troubles {
     let is_planned =
         |name: &str| status.maintenance || status.nodes.iter().any(|it| it.name == name && it.standby);
@@ -78,7 +80,7 @@ fn add_resources(state: &ClusterState, status: &ClusterStatus, found: &mut Troub
         if status.works_on(it.name).is_none() {
             found.insert(Trouble::Resource(it.name.to_owned()), service.map_or(PASSING, patience));
         }
-        // A node that is away and a copy that is behind are troubles of their own.
+        // A missing node and a copy that is behind are reported as separate troubles, so they do not count here.
         let mut others = it
             .not_ready
             .iter()
@@ -123,18 +125,19 @@ fn add_copies(status: &ClusterStatus, service: &ServiceStatus, found: &mut Troub
             .extend(has(&[LowSpace, VolumeFilling]).then(|| (Trouble::Space(service.name.clone()), PASSING)));
         if service.holder.is_some() && (!service.keeps_up(copy) || has(&[ArchiveFails, Differs, VolumeFails]))
         {
-            // A first copy of many files takes long.
+            // The first copy of many files takes a long time, so it gets a day.
             let is_first = status.operations.iter().any(|it| it.name == service.name && !it.has_ended());
             found.insert(Trouble::Copy(service.name.clone()), if is_first { 24 * OVERDUE } else { LASTING });
         }
     }
 }
 
-/// A failure that moves a resource is an incident, however short it is. `root` is the first event of the chain.
+/// Returns the trouble that made a resource change its holder in `event`. Such a failure is an incident, however short
+/// it was. `root` is the first event in the chain of causes.
 #[must_use]
 pub fn cause_of_move(status: &ClusterStatus, event: &HistoryEvent, root: &HistoryEvent) -> Option<Trouble> {
     let is_move = matches!(event.kind, EventKind::VipMoved | EventKind::ServiceMoved) && !event.fetched;
-    // A move back to that node is in the same chain.
+    // A later move back to the failed node is in the same chain, so only a move away from that node counts.
     let node =
         event.from.as_ref().filter(|from| is_move && root.node.as_ref().is_none_or(|it| it == *from))?;
     let name = event.resource.as_ref()?;
