@@ -1,7 +1,7 @@
-//! The next step of an operation, from its [record](crate::state::operation) and from what the nodes report.
+//! Decides the next step of an operation, from its [record](crate::state::operation) and from what the nodes report.
 //!
-//! The coordinator runs one [`Runner`] for each operation. A runner only remembers timers and its last answer, so another
-//! daemon can take over at any moment. It may then repeat the last [`Order`].
+//! The coordinator runs one [`Runner`] for each operation. A runner only remembers timers and its last answer, so
+//! another daemon can take over at any moment. It may then repeat the last [`Order`].
 
 mod addition;
 mod drill;
@@ -40,7 +40,7 @@ const STEP_TIMEOUT: Duration = Duration::from_secs(620);
 /// A resource that no node has tried to start for this long will not start by itself.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// How long the status shows an operation that is done, and one that has failed.
+/// How long the status shows an operation that is done. `FAILURE_SHOWN` is the same for one that has failed.
 const DONE_SHOWN: Duration = Duration::from_secs(60);
 const FAILURE_SHOWN: Duration = Duration::from_secs(600);
 
@@ -48,17 +48,18 @@ const FAILURE_SHOWN: Duration = Duration::from_secs(600);
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Order {
     Record(Box<Change>),
-    /// Return the volume of the stopped service to that snapshot.
+    /// Restore the volume of the stopped service to `snapshot`, on `node`.
     Restore {
         node: NodeId,
         snapshot: String,
     },
-    /// Have the nodes copy the files that this command would, and report to [`Runner::precopied`] how far they are.
+    /// Have the nodes copy in advance the files that `command` would copy.
+    /// Their progress goes to [`Runner::precopied`].
     Precopy {
         command: Box<Command>,
         origins: BTreeMap<String, String>,
     },
-    /// Start the Compose project of that unit on this node, as Compose alone would.
+    /// Start the Compose project of `unit` on this node, as Compose would without sfha.
     Resume {
         unit: String,
     },
@@ -71,7 +72,8 @@ pub enum Order {
     RestartPrimary,
 }
 
-/// The change that begins a task together with its first command. `last` is the previous operation on that service.
+/// Returns the change that begins a task, together with its first command.
+/// `last` is the previous operation on the same service.
 ///
 /// # Errors
 /// `operation-running`, or why that command would be refused.
@@ -92,7 +94,7 @@ pub fn begin(
     Ok(Change { service: service.to_owned(), after, operation, command })
 }
 
-/// The change that ends an addition or a removal before it has touched the service.
+/// Returns the change that cancels an addition or a removal which has not touched the service yet.
 #[must_use]
 pub fn cancel(state: &ClusterState, service: &str, operation: &Operation) -> Change {
     let end = Some(End::Failed { problem: OperationProblem::Cancelled, nodes: Vec::new(), error: None });
@@ -113,7 +115,7 @@ pub struct Runner {
     stuck_since: Option<Time>,
     /// The result of the last order.
     answer: Option<Result<(), Failure>>,
-    /// The rounds of calls that the primary has begun.
+    /// The rounds of driver calls that the primary has been seen to begin during this step.
     rounds: Vec<Question>,
     progress: Option<Precopy>,
     drill: drill::Memory,
@@ -124,7 +126,7 @@ enum Verdict {
     Do(Order),
     Advance(Task, Option<Command>),
     Finish(Option<Command>),
-    /// With the names of the nodes that are the cause.
+    /// The problem, and the names of the nodes that cause it.
     Fail(OperationProblem, Vec<String>),
 }
 
@@ -149,7 +151,7 @@ impl Facts<'_> {
 }
 
 impl Runner {
-    /// `None` while the operation waits.
+    /// Returns the next order for the operation, or `None` while the operation waits.
     pub fn next(&mut self, core: &Cluster, name: &str, operation: &Operation, now: Time) -> Option<Order> {
         if self.step.is_none_or(|(version, _)| version != operation.version) {
             *self = Self { step: Some((operation.version, now)), ..Self::default() };
@@ -163,13 +165,13 @@ impl Runner {
             return (elapsed >= if *end == End::Done { DONE_SHOWN } else { FAILURE_SHOWN })
                 .then(|| record(None, None));
         }
-        // Many additions may be queued, and a status takes time.
+        // A queued addition returns before the status is computed: that takes time, and many may be queued.
         if addition::is_queued(state, &operation.task) {
             self.step = Some((operation.version, now));
             return None;
         }
         let facts = Facts { name, core, state, status: core.status(), now, elapsed };
-        // In a maintenance, the service of a restore could not be started again.
+        // A restore pauses during maintenance, because its service could not be started again.
         let is_suspended =
             matches!(operation.task, Task::Restore(_)) && state.check_unmaintained(name).is_err();
         if facts.status.phase != Phase::Operational || is_suspended {
@@ -178,7 +180,7 @@ impl Runner {
         }
         let refusal = self.answer.clone().and_then(Result::err);
         let verdict = match &operation.task {
-            // Its group has to return, whatever is refused.
+            // A refusal does not end a drill, which still has to move its group back.
             Task::Drill(task) => self.drill(&facts, task),
             _ if refusal.is_some() => Verdict::Fail(OperationProblem::Refused, Vec::new()),
             Task::Add(task) => self.add(&facts, task),
@@ -195,21 +197,22 @@ impl Runner {
             Verdict::Finish(command) => record(Some(Operation { end: Some(End::Done), ..next }), command),
             Verdict::Fail(problem, nodes) => {
                 let error = refusal.and_then(|it| serde_json::to_string(&it).ok());
-                // An operator may have done that already, or may use the VIP by now.
+                // The undo is skipped if it would be refused: an operator may have done it, or may use the VIP.
                 let undo = undo(state, name, &operation.task).filter(|it| state.after(it).is_ok());
                 record(Some(Operation { end: Some(End::Failed { problem, nodes, error }), ..next }), undo)
             }
         })
     }
 
-    /// An order whose outcome is unknown is given again, as long as its step allows.
+    /// Takes the result of the last order. A failure that leaves the outcome unknown is ignored, so the order is given
+    /// again for as long as its step allows.
     pub fn answered(&mut self, result: Result<(), Failure>) {
         if !result.as_ref().is_err_and(may_pass) {
             self.answer = Some(result);
         }
     }
 
-    /// Waits, unless the step has been stuck for that long.
+    /// Returns `then` once the step has been stuck for `limit`, and waits until then.
     fn wait(&mut self, facts: &Facts<'_>, is_stuck: bool, limit: Duration, then: Verdict) -> Verdict {
         self.stuck_since = is_stuck.then(|| self.stuck_since.unwrap_or(facts.now));
         if self.stuck_since.is_some_and(|since| facts.now.since(since) >= limit) {
@@ -232,7 +235,8 @@ fn undo(state: &ClusterState, name: &str, task: &Task) -> Option<Command> {
     }
 }
 
-/// The failure says nothing about the order: a node or the group was in trouble, or another change came first.
+/// Whether the failure says nothing about the order itself:
+/// a node or the group was in trouble, or another change came first.
 fn may_pass(failure: &Failure) -> bool {
     use ErrorCode::{
         AlreadySo, ConfigChanged, FileWrite, Maintenance, NoDaemon, NoQuorum, Synchronising, TimedOut,

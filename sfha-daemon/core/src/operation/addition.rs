@@ -1,4 +1,5 @@
-//! Adds a service once its new VIP works. Added at once, it would stop, and wait for an address that may never come.
+//! Adds a service once its new VIP works.
+//! If the service were added at once, it would stop and wait for an address that may never come.
 
 use std::time::Duration;
 
@@ -14,26 +15,28 @@ use crate::state::operation::{Addition, Precopy, Task};
 /// How long a queued addition waits for a service that neither runs nor copies files.
 const TURN_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// The addition before this one is still under way.
+/// Whether the task is an addition that follows another one which is still under way.
 pub(super) fn is_queued(state: &ClusterState, task: &Task) -> bool {
     let Task::Add(Addition { follows: Some(before), .. }) = task else { return false };
     state.operations.get(before).is_some_and(|it| it.end.is_none())
 }
 
-/// The addition of another service than `except` still needs that new VIP.
+/// Whether the addition of any service other than `except` still needs the new VIP `vip`.
 pub(super) fn is_awaited(state: &ClusterState, vip: &str, except: &str) -> bool {
     let mut others = state.operations.iter().filter(|(name, it)| *name != except && it.end.is_none());
     others.any(|(_, it)| matches!(&it.task, Task::Add(task) if task.vip.as_deref() == Some(vip)))
 }
 
-/// The node that has the files for the volume of that new service.
+/// The node that has the files for the volume of the service that `command` adds.
 fn source_of(state: &ClusterState, name: &str, command: &Command) -> Option<NodeId> {
     let next = state.after(command).ok()?;
     next.volume_of(name).and(next.copies.get(name)).map(|it| it.primary)
 }
 
 impl Runner {
-    /// An application goes on without sfha, rather than stop and wait for a folder that is not there.
+    /// Waits for the service `before`, and for the resources that the new service goes with. If one of those resources
+    /// does not come up, the addition fails: the application then goes on without sfha, instead of stopping and waiting
+    /// for a folder that is not there.
     fn await_turn(&mut self, facts: &Facts<'_>, task: &Addition, before: &String) -> Verdict {
         let next = Verdict::Advance(Task::Add(Addition { follows: None, ..task.clone() }), None);
         let Command::AddService { service, .. } = &*task.command else { return next };

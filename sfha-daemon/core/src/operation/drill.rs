@@ -1,4 +1,5 @@
-//! A drill moves each group to each of its other nodes, and back. A failure there ends it, once the group is back.
+//! A drill moves each group to each other node that may take it, and back.
+//! A failure on such a node ends the drill, once the group is back.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -101,7 +102,7 @@ fn is_present(status: &ClusterStatus, node: &str) -> bool {
     status.nodes.iter().any(|it| it.name == node && it.is_in_service())
 }
 
-/// The first resource of the trial that does not work on that node.
+/// The first resource of the trial that does not work on `node`.
 fn unwell<'a>(status: &ClusterStatus, trial: &'a Trial, node: Option<&String>) -> Option<&'a String> {
     trial.resources.iter().find(|it| node.is_none() || status.works_on(it) != node)
 }
@@ -110,7 +111,8 @@ fn ended(trial: &Trial, outcome: TrialOutcome, culprit: Option<&String>, reason:
     Trial { outcome, culprit: culprit.cloned(), reason, ..trial.clone() }
 }
 
-/// Why the group must not leave. A drill never interrupts it for a node that is known to lack something.
+/// Returns the ended trial if its group must not leave home.
+/// A drill never interrupts a group for a node that is known to lack something.
 fn hindrance(status: &ClusterStatus, trial: &Trial) -> Option<Trial> {
     if let Some(name) = unwell(status, trial, trial.home.as_ref()) {
         return Some(ended(trial, TrialOutcome::NotRunning, Some(name), None));
@@ -123,7 +125,7 @@ fn hindrance(status: &ClusterStatus, trial: &Trial) -> Option<Trial> {
     })
 }
 
-/// What has gone wrong for good on the node of the trial.
+/// Returns the ended trial if something has gone wrong for good on its node.
 fn failure(status: &ClusterStatus, trial: &Trial) -> Option<Trial> {
     if !is_present(status, &trial.node) {
         return Some(ended(trial, TrialOutcome::Interrupted, None, None));
@@ -152,7 +154,8 @@ fn failure(status: &ClusterStatus, trial: &Trial) -> Option<Trial> {
     })
 }
 
-/// What is wrong there and may pass, such as a container that restarts until its database is up.
+/// Returns the ended trial if something is wrong on its node that may still pass, such as a container that restarts
+/// until its database is up.
 fn doubt(status: &ClusterStatus, trial: &Trial) -> Option<Trial> {
     trial.resources.iter().find_map(|name| {
         if destination(status, name) != Some(&trial.node) {
@@ -250,7 +253,8 @@ impl Runner {
             let next = if trial.outcome == TrialOutcome::Worked { task.at + 1 } else { task.trials.len() };
             return self.advance(facts, task, trial.clone(), next, DrillStep::Leave);
         }
-        // Each further order would clear the failures at home, and interrupt the group again.
+        // After a failure at home, no further move is ordered:
+        // each would clear the failures there, and interrupt the group again.
         let has_failed_at_home =
             status.services.iter().filter(|it| trial.resources.contains(&it.name)).any(|it| {
                 let stays = it.state == ServiceState::Failed && !it.retrying && it.target == trial.home;
@@ -274,7 +278,7 @@ impl Runner {
         Verdict::Do(Order::Move { names: trial.resources.clone(), to: to.to_owned() })
     }
 
-    /// Records the present trial, and goes on with that step of the trial `at`.
+    /// Records `trial` as the result of the present trial, and goes on with `step` of the trial at index `at`.
     fn advance(
         &self,
         facts: &Facts<'_>,

@@ -1,4 +1,5 @@
-//! Holds back the command that adds or removes a service until most of its files are copied. The application runs meanwhile.
+//! Holds back the command that adds or removes a service until most of its files are copied.
+//! The application keeps running meanwhile.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -7,11 +8,12 @@ use super::{Facts, Order, Runner, Verdict};
 use crate::state::command::Command;
 use crate::state::operation::{Precopy, Task};
 
-/// Each record is written to all disks, so there is at most one for each percent, and one in this time.
+/// The least time between two records of the progress.
+/// Each record is written to all disks, so there is also at most one for each percent.
 const RECORD_INTERVAL: Duration = Duration::from_secs(2);
 
 impl Runner {
-    /// What the nodes have answered to [`Order::Precopy`].
+    /// Takes the progress that the nodes have reported in answer to [`Order::Precopy`].
     pub fn precopied(&mut self, progress: Precopy) {
         self.progress = Some(progress);
     }

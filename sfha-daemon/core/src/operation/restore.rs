@@ -1,4 +1,5 @@
-//! Returns a volume to a snapshot: stops the service, restores on its primary, starts it, and waits for a copy.
+//! Restores a volume to a snapshot:
+//! stops the service, restores on the primary, starts the service, and waits for a replica.
 
 use sfha_proto::Failure;
 use sfha_proto::operation::OperationProblem::{Cancelled, NotStopped, PrimaryLost, Unconfirmed};
@@ -11,7 +12,8 @@ use crate::state::ClusterState;
 use crate::state::command::Command;
 use crate::state::operation::{Restore, RestoreStep as Step, Task};
 
-/// `node` has pinned the snapshot. A service that an operator has stopped stays so.
+/// Returns the task of a restore, and the command that stops the service. Called when `node` has pinned the snapshot. A
+/// service that an operator has stopped stays stopped.
 ///
 /// # Errors
 /// `maintenance`
@@ -68,7 +70,8 @@ impl Runner {
             Step::Start if service.state == ServiceState::Active => {
                 advance(task, Step::Replicate { position })
             }
-            // The files are restored. The status tells why the service does not run with them.
+            // The files are restored, so a failed start still ends the operation as done.
+            // The status tells why the service does not run.
             Step::Start => {
                 return self.wait(
                     facts,
@@ -78,7 +81,8 @@ impl Runner {
                 );
             }
             Step::Replicate { position } => {
-                // A copy in sync could take over with the earlier files. Any other only gets some time to rejoin.
+                // A copy in sync always counts, because it could take over with the earlier files. Any other copy only
+                // gets some time to rejoin.
                 let counts = |(node, reached): &(NodeId, Option<u64>)| {
                     record.in_sync.contains(node) || (reached.is_some() && facts.elapsed < TROUBLE_TIMEOUT)
                 };
@@ -97,7 +101,8 @@ impl Runner {
     }
 }
 
-/// The service does not run, and no copy is receiving. A lost node is not waited for: only the primary could run it.
+/// Whether the service is stopped and no copy is receiving.
+/// A lost node is not waited for, because only the primary could run the service.
 fn is_at_rest(service: &ServiceStatus) -> bool {
     let mut copies = service.copies.iter().filter(|it| it.position.is_some());
     service.state == ServiceState::Stopped

@@ -9,7 +9,8 @@ use crate::config::ServiceKind;
 use crate::ids::NodeId;
 use crate::state::operation::{Operation, Task};
 
-/// Whether this daemon runs an operation of the state. Only the last holder knows when its own containers have stopped.
+/// Whether this daemon runs `operation`. That is usually the coordinator, but the last holder resumes a project: only
+/// that node knows when its own containers have stopped.
 #[must_use]
 pub fn is_run_by(core: &Cluster, operation: &Operation) -> bool {
     match operation.task {
@@ -18,7 +19,8 @@ pub fn is_run_by(core: &Cluster, operation: &Operation) -> bool {
     }
 }
 
-/// What follows the removal. Beside an older node, the holder would not learn of it.
+/// The task that resumes a running project after its removal. `None` if the operation is not in the shared state, as
+/// beside an older node: the holder would not learn of the task.
 pub(super) fn task(facts: &Facts<'_>) -> Option<Task> {
     facts.state.operations.get(facts.name)?;
     let service = facts.service().filter(|it| it.state == ServiceState::Active)?;

@@ -16,8 +16,8 @@ use crate::state::command::Command;
 use crate::state::in_sync::{CopyCommand, Record};
 use crate::state::operation::{Rolling, RollingStep as Step, Task};
 
-/// The primary's round that is seen first may have begun before the operation. The second one passes the settings on, and
-/// only the third reports that.
+/// How many of the primary's rounds of driver calls must be seen. The first may have begun before the operation, the
+/// second passes the settings on, and only the third reports that.
 const ROUNDS: usize = 3;
 
 /// # Errors
@@ -63,7 +63,7 @@ impl Runner {
             },
             Step::Replica { node } if facts.copy(node).is_some_and(|it| !service.works(it)) => None,
             Step::Replica { node } => {
-                // A promotion cancels the request.
+                // The node stays in `left` if it has been promoted, because a promotion cancels the restart request.
                 left.retain(|it| *it != node || node == record.primary);
                 next_copy(facts, service, record, left)
             }
@@ -80,7 +80,8 @@ impl Runner {
         verdict.unwrap_or_else(|| self.wait_for_copies(facts, service))
     }
 
-    /// The nodes that have not shown that they have the primary's present settings. A copy that is down cannot tell.
+    /// The nodes that have not shown that they have the primary's present settings.
+    /// A copy that is down cannot show this, and is left out.
     fn lacking_settings(&mut self, facts: &Facts<'_>, primary: NodeId) -> Vec<String> {
         let report = |node| facts.core.copy_report(facts.name, node);
         let carried = |report: &CopyReport| report.position.as_ref()?.carried.clone();
@@ -121,7 +122,8 @@ fn all_work(service: &ServiceStatus) -> bool {
     service.copies.iter().all(|it| service.works(it))
 }
 
-/// `None` while no copy may restart: one that works is not stopped while another is down.
+/// Chooses the next copy to restart.
+/// `None` while none may restart: a working copy is not stopped while another is down.
 fn next_copy(
     facts: &Facts<'_>,
     service: &ServiceStatus,
@@ -147,7 +149,7 @@ fn next_copy(
         };
         return Some(advance(left, Step::Replica { node }, Some(ask)));
     }
-    // A replica can only lower a limit after the primary has.
+    // A replica can only lower a limit after the primary has, so the replicas then restart once more.
     let primary = facts.copy(node)?;
     let is_lowering = warns(primary, &[CopyWarningCode::LoweringPending]);
     left = facts.state.data_nodes(facts.name).filter(|it| is_lowering && *it != node).collect();

@@ -12,7 +12,7 @@ use super::ClusterState;
 use super::command::Command;
 use crate::ids::NodeId;
 
-/// By service.
+/// The operations, by the name of their service.
 pub type Operations = BTreeMap<String, Operation>;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -29,9 +29,9 @@ pub struct Operation {
 #[serde(rename_all = "kebab-case")]
 pub enum Task {
     Add(Addition),
-    /// A service is removed once most of its files are out of its volume.
+    /// Removes a service once most of its files have been copied out of its volume.
     Remove(Precopy),
-    /// The Compose project of a removed service starts without sfha, once its last holder has plain folders again.
+    /// Starts the Compose project of a removed service without sfha, once its last holder has plain folders again.
     Resume {
         node: NodeId,
         unit: String,
@@ -44,7 +44,7 @@ pub enum Task {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Drill {
     pub trials: Vec<Trial>,
-    /// The index of the present one. It is past the last one when the drill is about to end.
+    /// The index of the present trial. It is past the last trial when the drill is about to end.
     pub at: usize,
     pub step: DrillStep,
 }
@@ -63,9 +63,9 @@ pub enum DrillStep {
 pub struct Addition {
     pub vip: Option<String>,
     pub command: Box<Command>,
-    /// The folders whose files are elsewhere so far.
+    /// For each folder whose files are still elsewhere, in an anonymous Docker volume: where they are.
     pub origins: BTreeMap<String, String>,
-    /// `None` until that step.
+    /// `None` until the precopy begins.
     pub precopy: Option<Precopy>,
     /// The service that is added before this one, so that one application at a time is copied and restarted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -93,12 +93,12 @@ pub struct Restore {
 #[serde(rename_all = "kebab-case")]
 pub enum RestoreStep {
     Stop,
-    /// The primary had this position before.
+    /// The primary restores the snapshot. `from` is its position before the restore.
     Restore {
         from: u64,
     },
     Start,
-    /// Another copy has to reach this position.
+    /// Waits until another copy has reached `position`.
     Replicate {
         position: u64,
     },
@@ -119,7 +119,7 @@ pub enum RollingStep {
     Replica {
         node: NodeId,
     },
-    /// The primary of that generation moves, or restarts where it is.
+    /// The primary of `generation` moves to another node, or restarts where it is.
     Primary {
         node: NodeId,
         generation: u64,
@@ -135,7 +135,7 @@ pub enum End {
     Failed {
         problem: OperationProblem,
         nodes: Vec<String>,
-        /// A [`Failure`] as JSON, so that a node that does not know its code stores the same state.
+        /// A [`Failure`] as JSON text, so that a node that does not know the error code still stores the same state.
         error: Option<String>,
     },
 }
@@ -144,10 +144,10 @@ pub enum End {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Change {
     pub service: String,
-    /// The version that it replaces.
+    /// The version of the operation that this change replaces; `None` if the service has no operation.
     pub after: Option<u64>,
     pub operation: Option<Operation>,
-    /// Takes effect together with the step, so that no crash separates the two.
+    /// A command that takes effect together with the step, so that no crash separates the two.
     pub command: Option<Command>,
 }
 
