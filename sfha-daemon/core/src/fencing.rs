@@ -17,14 +17,16 @@
 //! (`fence_delay_on_node_left`): its daemon or its Corosync is restarting, or it was lost and came back a short while
 //! ago, as in a network that keeps failing. An operator can set this delay for every fencing.
 //!
-//! A node that may hold no resource is not fenced until one waits for that: the broken line may be this side's own.
+//! A node that may hold no resource is not fenced until a resource waits for that fencing:
+//! the broken line may be this side's own.
 //!
-//! For the same reason, an order only leaves once its device accepts connections. If that has failed or was slow, the line may
-//! just have come back, and the node gets time to return.
+//! For the same reason, an order to power off is only sent once the device accepts connections. If connecting has
+//! failed or was slow, the line may just have come back, and the node gets time to return.
 //!
-//! An order to power a node off cannot be withdrawn. If the node returns, its fencing pauses and the node takes nothing.
-//! The fencing goes on if the node is lost again, and ends once the order has timed out. The order has probably caused that
-//! loss, so the next one waits until the node is seen off: it would otherwise hit a node that has started again by itself.
+//! An order to power a node off cannot be withdrawn. If the node returns, its fencing pauses and the node takes
+//! nothing. The fencing ends once the order has timed out, and goes on if the node is lost again before that. The order
+//! has probably caused this second loss, so the next order waits for the node to be reported off. It would otherwise
+//! hit a node that has started again by itself.
 //!
 //! With two nodes both sides of a split keep quorum (`two_node`). The side that holds fewer resources then waits
 //! longer, so that only one node fences the other. A watchdog proves nothing there: it is fed as long as there is
@@ -82,7 +84,7 @@ pub(crate) struct GroupReport {
     pub(crate) maintenance: bool,
     pub(crate) stuck: BTreeMap<NodeId, String>,
     pub(crate) unheard: BTreeSet<NodeId>,
-    /// Nodes that may hold no resource, and for which none waits.
+    /// Missing nodes that may hold no resource, and whose fencing no resource waits for.
     bystanders: BTreeSet<NodeId>,
     /// The oldest release among the members.
     oldest: Release,
@@ -131,7 +133,7 @@ pub struct Fencing {
     status_problems: BTreeMap<NodeId, Problem>,
     lines: Lines,
     orders: Orders,
-    /// Nodes that were seen off while their fencing, or its next order, was held back.
+    /// Nodes that a device has reported as off while their fencing, or its next order, was held back.
     found_off: BTreeSet<NodeId>,
 
     next_run: u64,
@@ -214,7 +216,8 @@ impl Fencing {
         self.group.oldest = release;
     }
 
-    /// As [`Self::set_lease_ends`].
+    /// Returns whether the bystanders have changed.
+    /// As with [`Self::set_lease_ends`], they count from the next event on.
     pub(crate) fn set_bystanders(&mut self, nodes: BTreeSet<NodeId>) -> bool {
         std::mem::replace(&mut self.group.bystanders, nodes) != self.group.bystanders
     }
@@ -478,7 +481,8 @@ impl<'a> FencingView<'a> {
         self.own.group.quorate && !self.own.group.members.contains(&node) && self.is_recorded_harmless(node)
     }
 
-    /// The state says so, and this node has not met that one since. It needs no quorum.
+    /// Whether the state records `node` as harmless, and this node has not met it since.
+    /// Unlike `is_harmless`, this needs no quorum.
     pub(crate) fn is_recorded_harmless(&self, node: NodeId) -> bool {
         match self.state.records.get(&node) {
             Some(record) => {

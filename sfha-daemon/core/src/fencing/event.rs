@@ -23,7 +23,7 @@ pub enum PowerCall {
     On,
     /// Report the node's power state.
     Status,
-    /// Only connect to the device. A driver that cannot do that succeeds.
+    /// Only connect to the device. A driver that has no way to test the connection reports success.
     Reach,
 }
 

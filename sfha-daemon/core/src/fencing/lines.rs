@@ -1,4 +1,5 @@
-//! Whether the line to a fencing device has just come back. The lost node may then be behind the same break.
+//! Tracks whether the line to a fencing device has just come back.
+//! If so, the lost node may have been cut off by the same break.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -6,7 +7,7 @@ use std::time::Duration;
 use crate::ids::NodeId;
 use crate::time::Time;
 
-/// TCP repeats a lost request to connect after a second.
+/// A connection that takes this long suggests a break: TCP repeats a lost connection request after a second.
 const SLOW_CONNECTION: Duration = Duration::from_millis(900);
 
 /// Once its line is back, a node is heard within this time. WireGuard repeats a handshake every 5 s.
@@ -16,7 +17,7 @@ const HEARING_TIME: Duration = Duration::from_secs(6);
 pub(super) struct Lines {
     /// For each node: the episodes and levels whose device has not accepted a connection.
     failed: BTreeMap<NodeId, BTreeSet<(u64, usize)>>,
-    /// The connection of the present attempt.
+    /// For each node: the connection that the present attempt has made to its device.
     reached: BTreeMap<NodeId, Connection>,
 }
 
@@ -37,12 +38,14 @@ impl Lines {
         self.reached.insert(node, Connection { at: now, was_broken });
     }
 
-    /// When the order may leave; `None` before its device was reached. A node that is heard has its `time_to_return`.
+    /// When the order to power `node` off may be sent; `None` until its device has been reached. After a break the
+    /// order waits for `HEARING_TIME`, or for `time_to_return` if the node has been heard and that is longer.
     pub(super) fn order_at(&self, node: NodeId, time_to_return: Option<Duration>) -> Option<Time> {
         let Connection { at, was_broken } = *self.reached.get(&node)?;
         Some(if was_broken { at + time_to_return.unwrap_or_default().max(HEARING_TIME) } else { at })
     }
 
+    /// Forgets the connection, and the failures of other episodes. Called when the fencing of `node` changes its phase;
     /// `episode` is that of the node's record, if it still has one.
     pub(super) fn next_phase(&mut self, node: NodeId, episode: Option<u64>) {
         self.reached.remove(&node);

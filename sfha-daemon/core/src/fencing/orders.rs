@@ -1,4 +1,5 @@
-//! Orders to power a node off. None can be withdrawn, and a device may carry one out long after its answer.
+//! Tracks the orders to power a node off.
+//! An order cannot be withdrawn, and a device may carry it out long after it has answered.
 
 use std::collections::BTreeMap;
 
@@ -11,12 +12,13 @@ use crate::time::Time;
 /// What one member knows about the orders that devices may have accepted.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Orders {
-    /// Own calls without an answer, with their deadlines. They stay here when their answer no longer counts as proof.
+    /// This member's unanswered calls, with their deadlines.
+    /// A call stays here even if its answer would come too late to count as proof.
     sent: BTreeMap<NodeId, (RunId, Level, Time)>,
     accepted: BTreeMap<NodeId, Time>,
-    /// The episodes whose orders were given before this member got its state.
+    /// For each node: the episode whose orders were given before this member got its state.
     inherited: BTreeMap<NodeId, u64>,
-    /// The episodes in which the node was a member while an order could still be carried out.
+    /// For each node: the episode in which it was a member while an order could still be carried out.
     overtaken: BTreeMap<NodeId, u64>,
 }
 
@@ -31,7 +33,8 @@ impl Orders {
         }
     }
 
-    /// The other members learn of a call from the command that follows it. `before` is the phase until that command.
+    /// Notes the order that an applied command implies: the other members only learn of a call from the command that
+    /// follows it. `before` is the phase before that command.
     pub(super) fn applied(&mut self, command: &FencingCommand, before: &Phase, now: Time) {
         let Phase::Fencing(tried) = before else { return };
         let is_order = match command {
@@ -41,14 +44,16 @@ impl Orders {
         self.accepted.extend(is_order.then_some((command.node(), now)));
     }
 
-    /// A snapshot does not say when its orders were given.
+    /// Assumes that each fencing under way has just given an order. Called when the state is replaced by a snapshot,
+    /// which does not say when its orders were given.
     pub(super) fn restored(&mut self, state: &FencingState, now: Time) {
         let open = state.records.iter().filter(|(_, record)| record.phase.is_under_way());
         self.inherited = open.clone().map(|(node, record)| (*node, record.episode)).collect();
         self.accepted.extend(open.map(|(node, _)| (*node, now)));
     }
 
-    /// This member cannot know whether that node has been off since the order.
+    /// Whether the episode began before this member got its state.
+    /// This member then cannot know whether `node` has been off since the order.
     pub(super) fn is_inherited(&self, node: NodeId, episode: u64) -> bool {
         self.inherited.get(&node) == Some(&episode)
     }
@@ -57,7 +62,7 @@ impl Orders {
         self.overtaken.insert(node, episode);
     }
 
-    /// That node has returned before an order had timed out.
+    /// Whether `node` has returned in this episode before an order had timed out.
     pub(super) fn is_overtaken(&self, node: NodeId, episode: u64) -> bool {
         self.overtaken.get(&node) == Some(&episode)
     }
@@ -68,7 +73,7 @@ impl Orders {
     }
 }
 
-/// The detail of a problem that came before any order.
+/// The key of the detail that marks a problem which occurred before any order was sent.
 const UNSENT: &str = "unsent";
 
 pub(super) fn unsent(mut problem: Problem) -> Problem {
@@ -76,7 +81,8 @@ pub(super) fn unsent(mut problem: Problem) -> Problem {
     problem
 }
 
-/// Most errors leave this open: the answer may have been lost, or another device of the group may have accepted.
+/// Whether a device may have accepted an order that ended with `error`. Most errors leave this open: the answer may
+/// have been lost, or another device of the group may have accepted.
 fn may_be_accepted(level: &Level, error: Option<&Problem>) -> bool {
     const REFUSALS: [ErrorCode; 3] =
         [ErrorCode::FenceDenied, ErrorCode::FenceCertificate, ErrorCode::FenceTarget];

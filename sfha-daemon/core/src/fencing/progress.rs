@@ -57,7 +57,7 @@ impl Fencing {
         self.wake_at(overdue, "a driver's call is overdue");
     }
 
-    /// The only member ends its own fencing, since no other can.
+    /// Ends this node's own fencing if it is the only member, because no other member can do so.
     fn check_alone(&mut self, state: &FencingState, now: Time) {
         let me = self.me;
         if let Some(record) = state.records.get(&me).filter(|record| record.phase.is_under_way())
@@ -77,7 +77,8 @@ impl Fencing {
         }
     }
 
-    /// Only the member that has begun a fencing knows that none of its orders has left.
+    /// Proposes to clear the fencing record of `node`. Only the member that began the fencing can know that no order
+    /// was sent, so only that member sets `is_unordered`.
     fn clear_record(&mut self, node: NodeId, record: &Record, now: Time) {
         let begun = self.begun.iter().rfind(|(of, _)| *of == node).map(|(_, at)| *at);
         let is_own =
@@ -95,7 +96,7 @@ impl Fencing {
         let accepted = match &record.phase {
             phase if !phase.is_under_way() || !self.settings.gates() => None,
             Phase::Verifying(tried) if self.settings.answer_is_proof(&tried.level) => None,
-            // This member does not learn when the call of another one ends.
+            // Another member makes the call, and this member does not learn when that call ends.
             Phase::Fencing(_) if self.acting.get(&node) != Some(&self.me) => {
                 let since = latest.max(self.entered.get(&node).copied())?;
                 Some(since + ms(safety.retry_ms) + ms(safety.call_ms))
@@ -158,7 +159,8 @@ impl Fencing {
         if self.group.members.contains(&node) {
             let wanted = match &record.cause {
                 Cause::StopFailed { .. } => self.group.stuck.contains_key(&node),
-                // One request never powers a node off twice.
+                // An inherited order may have been carried out already, and one request must not power a node off
+                // twice.
                 cause => cause.is_requested() && !self.orders.is_inherited(node, record.episode),
             };
             if fenced || !wanted || self.is_outdated(node, record.episode) {
@@ -289,7 +291,8 @@ impl Fencing {
         }
     }
 
-    /// Two nodes do not wait for their line: that would use up the head start of one of them.
+    /// Takes the next step towards powering `node` off: connects to the device, waits, or sends the order. A cluster of
+    /// two nodes does not wait for the line, because that would use up the head start of one of them.
     fn order(&mut self, node: NodeId, record: &Record, tried: &Try, now: Time) {
         let is_direct = self.group.two_node || record.cause.concerns_members();
         if let Some(over) = self.next_order_at(node, record, tried).filter(|over| !is_direct && now < *over) {
@@ -305,7 +308,8 @@ impl Fencing {
         }
     }
 
-    /// A node that is lost again after it has overtaken an order gets as long to be seen off as after a new one.
+    /// When the next order may be sent to a node that returned before an earlier order had timed out, and was lost
+    /// again. The node gets as much time to be reported off as after a new order. `None` if no such wait applies.
     fn next_order_at(&self, node: NodeId, record: &Record, tried: &Try) -> Option<Time> {
         let waits = self.orders.is_overtaken(node, record.episode)
             && !self.found_off.contains(&node)
@@ -313,8 +317,8 @@ impl Fencing {
         Some(*self.lost_at.get(&node).filter(|_| waits)? + ms(self.settings.safety.verify_ms))
     }
 
-    /// A wait protects a node that runs, not one that is off. The levels are asked in turn, since a device may
-    /// have lost its power with the node.
+    /// Asks a device for the power state of `node`: a wait protects a running node, and is pointless if the node is
+    /// off. The levels are asked in turn, because a device may have lost its power together with the node.
     fn ask_whether_off(&mut self, node: NodeId, now: Time) {
         if self.runs.contains_key(&node) || self.group.members.contains(&node) || !self.settings.gates() {
             return;
@@ -450,7 +454,8 @@ impl Fencing {
                 self.lines.failed(node, record.episode, tried.index);
                 self.try_failed(node, &record, tried, orders::unsent(problem), now);
             }
-            // The state only accepts proof after an order, so the fencing still takes all its steps.
+            // The state only accepts proof that follows an order, so the fencing of a node that is found off still
+            // takes all its steps.
             (Phase::Suspected { .. }, PowerCall::Status, Ok(Power::Off))
                 if !self.is_storm(state, node, now) =>
             {

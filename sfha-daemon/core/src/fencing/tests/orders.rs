@@ -2,7 +2,7 @@
 
 use super::*;
 
-/// The call that powers node 3 off has no answer yet.
+/// A group that has ordered node 3 off. The call has no answer yet.
 fn ordered() -> Group {
     let mut group = Group::new(3, &settings(&[Level::Proxmox]));
     group.lose(3);
