@@ -67,7 +67,7 @@ const RELAY_TIMEOUT: Duration = Duration::from_secs(4);
 /// How long such a relay is not chosen again.
 const RELAY_PENALTY: Duration = Duration::from_secs(60);
 
-/// A clock that gains more than this between two readings has been set.
+/// If the wall clock gains more than this between two readings, it has been set.
 const CLOCK_STEP_S: i64 = 3;
 
 /// Addresses of a node.
@@ -120,9 +120,9 @@ pub struct View {
     pub loss_permille: Option<u16>,
     /// The direct path does not work with any known endpoint.
     pub direct_dead: bool,
-    /// The node is behind the same router, but only answers at a public address.
+    /// The other node is behind the same router as this one, but only answers at a public address.
     pub needs_line: bool,
-    /// The node has a private address, and this one reaches it at another.
+    /// The other node has named a private address, and this node does not reach it there.
     pub is_behind_nat: bool,
     /// This node's endpoint as seen by the other node's WireGuard; `None` while the path is not direct.
     pub heard_at: Option<SocketAddr>,
@@ -148,9 +148,10 @@ pub enum Action {
     Send(NodeId, Datagram),
     /// Change the endpoint of the node's WireGuard peer.
     Try(NodeId, SocketAddr),
-    /// Change a working endpoint, and go back unless the node answers at once.
+    /// Try `endpoint` in place of a working one, and return to `fallback` unless the node answers at once.
     Prefer { node: NodeId, endpoint: SocketAddr, fallback: SocketAddr },
-    /// Reset the node's WireGuard session, and change its endpoint if one is given. A session that carries traffic stays.
+    /// Reset the node's WireGuard session, and change its endpoint if one is given.
+    /// A session that carries traffic is not reset.
     Reset(NodeId, Option<SocketAddr>),
 }
 
@@ -161,7 +162,7 @@ pub struct Paths {
     /// Wall-clock time at [`Time`] 0, in seconds since 1970. Versions of claims are based on it, so that they
     /// increase across restarts.
     unix: i64,
-    /// The same by the last reading of the clock.
+    /// Like `unix`, but computed from the last reading of the wall clock.
     last_unix: i64,
     lan: OwnLan,
     /// This node's own [`Member::endpoints`].
@@ -200,8 +201,9 @@ impl Paths {
         }
     }
 
-    /// A peer refuses handshakes that are older than its last one, and the userspace device reads the clock only once for
-    /// each peer. So peers without a handshake start over when a late clock has been set.
+    /// Takes a reading of the wall clock. If the clock has been set forward, resets the peers that have no handshake. A
+    /// peer refuses handshakes that are older than its last one, and userspace WireGuard reads the clock only once for
+    /// each peer.
     pub fn read_clock(&mut self, unix: i64, now: Time) {
         let unix = unix.saturating_sub_unsigned(now.as_micros() / 1_000_000);
         if unix.saturating_sub(std::mem::replace(&mut self.last_unix, unix)) > CLOCK_STEP_S {

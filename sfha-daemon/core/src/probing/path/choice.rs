@@ -56,11 +56,12 @@ impl Paths {
                 let Some(since) = peer.bad_since.map(|since| since.max(peer.heard_of_since)) else {
                     return Route::Direct;
                 };
-                // An answer has crossed the path in both directions, whatever the other end has claimed before.
+                // A recent answer proves that the path works both ways, whatever the other end has claimed before.
                 let is_dead = now - since >= SETTLE && !peer.is_connected(now);
                 // A node that sends no claims would not follow; its daemon may be down.
                 let relay = theirs.and_then(|_| self.best_relay(node, now));
-                // On a slow line, its answers come long after its claims, and to a relay first.
+                // The wait starts again while no relay is available. On a slow line, the node's answers come long after
+                // its claims, and reach a relay first.
                 if let (None, Some(peer)) = (relay, self.peers.get_mut(&node)) {
                     peer.bad_since = None;
                 }

@@ -1,8 +1,8 @@
-//! Neighbours, which are nodes behind one router, use their LAN.
+//! Makes neighbours, which are nodes behind the same router, reach each other over their LAN.
 //!
-//! A path to a forwarded port or to a public IPv6 address also works between them, but ends with the router's line. A
-//! node that is reached in such a way *invites* the sender to its endpoint on the LAN. A path to another lasting address
-//! of the node is left alone: the operator may have chosen a dedicated link.
+//! Neighbours can also use a forwarded port or a public IPv6 address, but such a path fails when the router loses its
+//! line. A node that is reached in this way *invites* the sender to its endpoint on the LAN. A path to any other
+//! address of the node that needs no line is left alone: the operator may have chosen a dedicated link.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
@@ -15,21 +15,21 @@ use crate::ids::NodeId;
 use crate::state::own_endpoint::is_private;
 use crate::time::Time;
 
-/// The pause between two trials begins at a second, and doubles this often. Two homes behind one CGNAT look like
-/// neighbours, so their trials never end.
+/// How many times the pause between two trials of the LAN doubles, starting from a second. Two homes behind one CGNAT
+/// look like neighbours, so their trials never end.
 const DOUBLINGS: u32 = 6;
 
-/// After this many trials, the status warns.
+/// After this many trials of the LAN, the status shows a warning.
 const MANY_TRIALS: u32 = 5;
 
-/// One of this many attempts to find a silent neighbour may go through the router: both nodes may have new private
-/// addresses. The number is odd, because even attempts always take the first endpoint.
+/// One in this many attempts to find a silent neighbour may go through the router, because both nodes may have new
+/// private addresses. The number is odd, because even attempts always take the first endpoint.
 const ATTEMPTS_PER_DETOUR: u32 = 11;
 
 /// This node's addresses that do not depend on a line.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct OwnLan {
-    /// The endpoint for its neighbours.
+    /// The endpoint at which neighbours reach this node.
     pub endpoint: Option<SocketAddr>,
     pub addresses: BTreeSet<IpAddr>,
 }
@@ -39,7 +39,7 @@ pub struct OwnLan {
 pub(super) struct Lan {
     endpoint: Option<SocketAddr>,
     is_shared: bool,
-    /// Its last probe has named that endpoint.
+    /// The other node's last probe contained an invitation to `endpoint`.
     invites: bool,
     trials: u32,
     next_trial: Time,
@@ -53,8 +53,8 @@ fn have_one_router(one: SocketAddr, other: SocketAddr) -> bool {
     }
 }
 
-/// Whether a joining node calls a member at `lan`, the endpoint that the member has named for its neighbours. Only a
-/// handshake proves that they are neighbours, because two homes often use the same private addresses.
+/// Whether a joining node should call a member at `lan`, the endpoint that the member has named for its neighbours.
+/// Only a handshake proves that they are neighbours, because two homes often use the same private addresses.
 ///
 /// `networks` are the joining node's addresses. `own` and `theirs` are the endpoints of both nodes in the state.
 #[must_use]
@@ -73,7 +73,7 @@ pub fn may_be_neighbour(
 }
 
 impl Lan {
-    /// `invitation` is from the node's own probe.
+    /// Notes the invitation in a probe that came from the other node itself, or the lack of one.
     pub fn heard(&mut self, invitation: Option<SocketAddr>) {
         self.endpoint = invitation.or(self.endpoint);
         self.invites = invitation.is_some();
@@ -82,12 +82,12 @@ impl Lan {
         }
     }
 
-    /// The endpoint of a neighbour.
+    /// The other node's endpoint on the LAN, if that node is a neighbour.
     pub fn shared(&self) -> Option<SocketAddr> {
         self.endpoint.filter(|_| self.is_shared)
     }
 
-    /// Whether the node has named a private address, and is not reached there. `seen`: where it is reached.
+    /// Whether the other node has named a private address, and is not reached there. `seen` is where it is reached.
     pub fn is_hidden_behind(&self, seen: Option<SocketAddr>) -> bool {
         self.endpoint.is_some_and(|own| is_private(own.ip()) && seen.is_none_or(|it| it.ip() != own.ip()))
     }
@@ -102,7 +102,7 @@ impl Paths {
         self.lan = lan;
     }
 
-    /// The endpoints at which other nodes see that one.
+    /// The endpoints at which the other nodes see `node`.
     pub(super) fn seen_at(&self, node: NodeId, now: Time) -> impl Iterator<Item = SocketAddr> {
         self.peers.values().filter_map(move |other| other.recent_report(now)?.get(&node)?.endpoint)
     }
@@ -111,14 +111,15 @@ impl Paths {
         self.seen_at(self.me, now).chain(self.endpoints.iter().copied())
     }
 
-    /// What a probe to that node names as this one's endpoint on the LAN.
+    /// The endpoint on the LAN that this node offers in a probe to `node`. It is only offered if `node` has no direct
+    /// path, or reaches this node at an address that needs the line.
     pub(super) fn invitation(&self, node: NodeId, now: Time) -> Option<SocketAddr> {
         let heard_at = self.peers.get(&node)?.heard_at(self.me, now);
         let is_public = heard_at.is_some_and(|at| !self.lan.addresses.contains(&at.ip()));
         self.lan.endpoint.filter(|_| is_public || !self.is_direct(node))
     }
 
-    /// The endpoints on the LAN of the receiver's neighbours, for those that it does not reach.
+    /// The LAN endpoints of those neighbours of `receiver` that `receiver` does not reach.
     pub(super) fn introductions(&self, receiver: NodeId, now: Time) -> BTreeMap<NodeId, SocketAddr> {
         let introduce = |node: &NodeId| {
             let (to, peer) = (self.peers.get(&receiver)?, self.peers.get(node)?);
@@ -129,7 +130,8 @@ impl Paths {
         self.peers.keys().filter(|node| **node != receiver).filter_map(introduce).collect()
     }
 
-    /// Calls new neighbours at once: a router without NAT loopback drops what is sent to their public address.
+    /// Calls newly introduced neighbours on the LAN at once:
+    /// a router without NAT loopback drops what is sent to their public address.
     pub(super) fn meet(&mut self, neighbours: &BTreeMap<NodeId, SocketAddr>, now: Time) {
         for (node, endpoint) in neighbours {
             let Some(peer) = self.peers.get_mut(node).filter(|it| !it.is_connected(now)) else { continue };
@@ -140,14 +142,14 @@ impl Paths {
         }
     }
 
-    /// Whether that node is a neighbour; `None` if nothing shows it now, as while the line is down.
+    /// Whether `node` is a neighbour; `None` if there is no evidence at present, as while the line is down.
     fn is_neighbour(&self, node: NodeId, now: Time) -> Option<bool> {
         let peer = self.peers.get(&node)?;
         let mut theirs = self
             .seen_at(node, now)
             .chain(peer.observed.endpoint)
             .chain(peer.member.endpoints.iter().copied());
-        // Two homes often use the same private addresses.
+        // This node's own LAN addresses prove nothing, because two homes often use the same private addresses.
         let is_near = |at: SocketAddr| {
             !self.lan.addresses.contains(&at.ip())
                 && self.own_endpoints(now).any(|own| have_one_router(own, at))
@@ -156,7 +158,7 @@ impl Paths {
     }
 
     /// Removes the endpoints that lead to a silent neighbour through the router. The neighbour is probably off or
-    /// unplugged, and its path would need the line if it returned during such an attempt.
+    /// unplugged. If it returned during an attempt through the router, its path would depend on the line.
     pub(super) fn drop_detours(&self, node: NodeId, endpoints: &mut Vec<SocketAddr>, now: Time) {
         let Some(peer) = self.peers.get(&node) else { return };
         let public = || self.own_endpoints(now).filter(|own| !self.lan.addresses.contains(&own.ip()));
@@ -170,7 +172,7 @@ impl Paths {
         }
     }
 
-    /// Moves a working path to the LAN.
+    /// Tries to move the working path to a neighbour onto the LAN, if a trial is due.
     pub(super) fn prefer_lan(&mut self, node: NodeId, now: Time) {
         let Some(endpoint) = self.peers.get(&node).and_then(|it| it.lan.endpoint) else { return };
         let is_neighbour = self.is_neighbour(node, now);

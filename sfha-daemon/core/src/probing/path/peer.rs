@@ -217,7 +217,7 @@ impl Peer {
         self.probing.rtt().filter(|_| self.is_connected(now))
     }
 
-    /// Where it sends its packets for node `me`.
+    /// The endpoint to which the other node sends its packets for node `me`.
     pub fn heard_at(&self, me: NodeId, now: Time) -> Option<SocketAddr> {
         self.recent_report(now)?.get(&me)?.endpoint
     }

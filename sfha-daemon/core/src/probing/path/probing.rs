@@ -17,13 +17,14 @@ const FAST_PERIOD: Duration = Duration::from_secs(10);
 /// A probe without an answer after this time is lost.
 const LOSS_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// A silence of this length is a break of the path, which says nothing about its loss rate.
+/// A silence of this length counts as a break of the path, and does not enter the loss rate.
 const BREAK: Duration = Duration::from_secs(4);
 
-/// More unanswered probes in a row than this are a break, too. They take about a second.
+/// More than this many unanswered probes in a row also count as a break. That many probes take about a second.
 const BREAK_PROBES: u32 = 4;
 
-/// The first answers may have waited for a handshake or a booting machine, so the quickest of these counts.
+/// Among this many first answers, the quickest gives the round trip:
+/// the others may have waited for a handshake or a booting machine.
 const FIRST_ANSWERS: u32 = 4;
 
 /// Minimum time between two probes.
@@ -169,8 +170,8 @@ impl Probing {
         self.answered.is_none() && self.unanswered <= 1 && !self.sent.values().any(overdue)
     }
 
-    /// Share of lost probes in thousandths; `None` before the first answer. It is always that of a whole window: one loss
-    /// among the first two probes is no rate.
+    /// Share of lost probes in thousandths; `None` before the first answer. The share is always taken of a whole
+    /// window, so that one loss among the first two probes does not look like a high rate.
     pub fn loss_permille(&self) -> Option<u16> {
         let lost = self.outcomes.iter().filter(|answered| !**answered).count();
         (!self.outcomes.is_empty()).then(|| u16::try_from(lost * 1000 / LOSS_WINDOW).unwrap_or(1000))
@@ -247,7 +248,8 @@ mod tests {
         assert_eq!(probing.loss_permille(), Some(0), "including those that became overdue later");
     }
 
-    /// Plays that many seconds. `round_trip` gives the milliseconds for a probe by its time; `None` loses it.
+    /// Simulates `seconds` of probing. `round_trip` maps the send time of a probe to its round trip in milliseconds, or
+    /// to `None` if the probe is lost.
     fn played(seconds: u64, mut round_trip: impl FnMut(u64) -> Option<u64>) -> Probing {
         let (mut probing, mut answers) = (Probing::new(at(0)), BTreeMap::new());
         for ms in 0..seconds * 1000 {

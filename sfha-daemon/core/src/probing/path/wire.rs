@@ -6,8 +6,8 @@
 //!
 //! `k`: probe or answer; `q`, `t`: number and send time of the probe, repeated in the answer; `r`: the sender's
 //! report, in probes only. Lists instead of objects keep the reports of sixteen nodes within one datagram. `s`: time
-//! of an answer by the clock of its sender. `l`: the sender's endpoint on its LAN. `n`: those of the receiver's
-//! neighbours. What is sent also has a [proof](super::proof).
+//! of an answer by the clock of its sender. `l`: the sender's endpoint on its LAN. `n`: the LAN endpoints of the
+//! receiver's neighbours. What is sent also has a [proof](super::proof).
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -39,7 +39,7 @@ pub struct Datagram {
     pub report: Vec<Entry>,
     /// The sender's endpoint on its own LAN, in probes over a relay or to a public address.
     pub local: Option<SocketAddr>,
-    /// The same for nodes behind the receiver's router.
+    /// The LAN endpoints of the nodes that are behind the receiver's router.
     pub neighbours: BTreeMap<NodeId, SocketAddr>,
 }
 

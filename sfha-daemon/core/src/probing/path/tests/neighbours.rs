@@ -1,4 +1,4 @@
-//! Node 2 is at home, node 3 may be, and node 1 sees both from outside.
+//! Node 2 is in a home, node 3 may be in the same one, and node 1 sees both from outside.
 
 use super::*;
 

@@ -26,7 +26,7 @@ pub enum Nat {
     None,
     Cone,
     Symmetric,
-    /// All such nodes share a LAN. Their router forwards a port to each, also from that LAN.
+    /// All nodes of this kind share a LAN. Their router forwards a port to each, which also works from that LAN.
     Home,
 }
 
@@ -35,7 +35,7 @@ pub fn on_lan(id: NodeId) -> SocketAddr {
     ([192, 168, 1, u8::try_from(id).unwrap()], 51820).into()
 }
 
-/// Its forwarded port.
+/// The endpoint of a node at home on its router: the forwarded port.
 pub fn on_router(id: NodeId) -> SocketAddr {
     ([203, 0, 113, 7], u16::try_from(id).unwrap()).into()
 }
@@ -94,7 +94,7 @@ pub struct Machine {
 enum Event {
     Packet(NodeId, SocketAddr, NodeId, Packet),
     Poll(NodeId),
-    /// The device of the first node gets the endpoint of the second on their LAN.
+    /// The first node's WireGuard is given the LAN endpoint of the second node.
     Trial(NodeId, NodeId),
     Timeout(NodeId),
 }

@@ -85,7 +85,7 @@ fn nodes_behind_any_nat_are_reached() {
     }
 }
 
-/// Its two paths could each be given the other as a relay, which would cut it off again.
+/// Each of the node's two paths could be relayed over the other, which would cut the node off again.
 #[test]
 fn a_node_whose_slow_line_returns_gets_no_relay() {
     for seed in 0..200 {
