@@ -672,7 +672,7 @@ impl Cluster {
         self.grants.ledger.copy(name, node)
     }
 
-    /// Every node is known to have the feature. One that this daemon has never met may be older.
+    /// Whether every node is known to have the feature. A node that this daemon has never met may be older.
     #[must_use]
     pub fn all_nodes_have(&self, feature: Feature) -> bool {
         self.state

@@ -37,7 +37,7 @@ pub(crate) struct Membership {
     pub(crate) rounds: Rounds,
     pub(crate) leaving: Leaving,
     pub(crate) lease: lease::Lease,
-    /// This node has been in no doubt about its quorum since it last agreed with the daemons of most nodes.
+    /// This node has agreed with the daemons of most nodes, and its quorum has not been in doubt since.
     has_met_most_daemons: bool,
 }
 

@@ -28,7 +28,8 @@ impl Grants {
         !missing.is_empty() && missing.iter().all(is_excused)
     }
 
-    /// The next node to record, and when. Without leases, VIPs alone wait too briefly to need it.
+    /// The next missing node to record as holding nothing, and when to do so. A cluster without leases and without
+    /// services needs no record, because the wait for VIPs is short.
     fn next_absence(&self, cx: &GroupContext<'_>, proposals: &Proposals) -> Option<(NodeId, Time)> {
         if cx.membership.rounds.members().len() >= cx.state.nodes.len() {
             return None;
@@ -57,7 +58,7 @@ impl Grants {
             cx.membership.lease.is_in_use() && !cx.membership.rounds.lacks(node, Feature::CautiousReturn);
         let longest = longest.or(is_worth_it.then_some(Duration::ZERO))?;
         let lease_end = self.last_lease_end(cx).ok()?.unwrap_or_default();
-        // With fencing, no wait covers a node that returns without asking for its record.
+        // With fencing, no timed wait protects against a node that returns without asking for its record.
         if cx.state.stonith.enabled && !is_worth_it {
             return None;
         }

@@ -65,12 +65,12 @@ pub(crate) fn settings(state: &ClusterState) -> FencingSettings {
     settings
 }
 
-/// Whether a device may be about to power that node off. Placement ignores this, since older releases have to place
-/// resources alike.
+/// Whether a fencing device may be about to power `node` off. Placement ignores this, because it has to give the same
+/// result as in older releases.
 pub(crate) fn awaits_power_off(state: &ClusterState, node: NodeId) -> bool {
     let record = state.fencing.records.get(&node).filter(|_| state.stonith.gates());
     record.is_some_and(|record| match record.phase {
-        // A fencing that is meant for a member is repeated for as long as it fails, so that wait would have no end.
+        // The fencing of a member is retried for as long as it fails, so a wait for it would never end.
         Phase::Failed { .. } => !record.cause.concerns_members(),
         _ => record.phase.is_under_way(),
     })
@@ -312,7 +312,8 @@ impl Grants {
         }
     }
 
-    /// The missing nodes that `only` keeps from all resources, unless a resource is lost: one of them may still have it.
+    /// The missing nodes that `only` bars from all resources. The set is empty while a lost resource waits for its
+    /// takeover, because one of these nodes may still have that resource.
     pub(super) fn bystanders(&self, cx: &GroupContext<'_>) -> BTreeSet<NodeId> {
         let names = || cx.state.vips.keys().chain(cx.state.services.keys());
         if !cx.state.stonith.enabled || names().next().is_none() {

@@ -108,7 +108,8 @@ impl Grants {
         }
     }
 
-    /// How much longer than an address a service may run on a missing node, if the guard covered all that is ordered with it.
+    /// How much longer than a VIP a service may keep running on a missing node. `None` unless the guard covered the
+    /// service and all services that are ordered with it.
     pub(super) fn remembered_delay(&self, cx: &GroupContext<'_>, name: &str) -> Option<Duration> {
         if !self.has_seen_last_runs(cx) {
             return None;

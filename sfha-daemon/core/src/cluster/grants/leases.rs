@@ -10,8 +10,8 @@ use crate::time::Time;
 use crate::timing::GUARD_MARGIN;
 
 impl Grants {
-    /// When a service that the guard of its lost holder covers may be taken: once this is true of everything on lost
-    /// nodes that it needs or that needs it.
+    /// When a service may be taken over from a lost holder whose guard covers it. Everything on lost nodes that the
+    /// service needs, or that needs the service, must have ended too.
     pub(super) fn guarded_takeover_at(&self, cx: &GroupContext<'_>, name: &str) -> Option<Time> {
         let holder = self.lost_holder(name)?;
         self.lease_on(cx, name, holder)?;

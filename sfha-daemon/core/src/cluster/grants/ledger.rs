@@ -160,7 +160,8 @@ impl AgreedLedger {
             GroupMessage::Leaving => drop(self.ledger.leaving.insert(from)),
             GroupMessage::Failures { name, failures } => {
                 self.ledger.failed(&name, from, failures);
-                // It would fail on the preferred node again, and bring its group back.
+                // The service is kept where it is. Otherwise it would move to the preferred node with its group, fail
+                // there again, and bring the group back.
                 let is_critical = state.services.get(&name).is_some_and(|it| it.critical);
                 if is_critical
                     && self.ledger.all_have(Feature::KeptFailures)

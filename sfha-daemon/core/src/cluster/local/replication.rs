@@ -101,7 +101,7 @@ impl Database {
         }
     }
 
-    /// This node does not hold the service, or has just stopped it.
+    /// Updates `last_lags`. Called when this node does not hold the service, or has just stopped it.
     fn remember_lags(&mut self, cx: &GrantContext<'_>, now: Time) {
         let lags = match &self.role {
             Role::Primary(primary) => primary.final_lags(now),

@@ -43,7 +43,7 @@ pub(crate) struct Lease {
     /// The members of the last round that use leases.
     members: BTreeSet<Member>,
     pub(crate) upgraded: Upgraded,
-    /// [`LeaseReport::stayed`].
+    /// The nodes that have not left this node's ring since its last round. Sent as [`LeaseReport::stayed`].
     stayed: BTreeSet<NodeId>,
     /// The end of the lease that the keeper has obtained, while it lasts.
     until: Option<Time>,

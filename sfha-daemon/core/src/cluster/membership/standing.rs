@@ -99,8 +99,8 @@ impl Membership {
         self.is_operational() && self.rounds.is_established()
     }
 
-    /// The others may have recorded that this node holds nothing, and would then not wait for it. Corosync alone can give it
-    /// quorum again, but only their daemons can tell it.
+    /// Whether the other nodes may have recorded, unknown to this node, that it holds nothing. They would then not wait
+    /// for it. Corosync alone can give this node quorum again, but only the other daemons can tell it about the record.
     pub(crate) fn may_have_missed_its_record(&self, cx: &NodeContext<'_>) -> bool {
         can_lease(cx) && !self.has_met_most_daemons && !self.has_most_daemons(cx)
     }

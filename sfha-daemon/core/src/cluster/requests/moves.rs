@@ -85,7 +85,8 @@ impl Moves {
         match movement(cx, wanted, now) {
             Err(failure) => out.answer(request, Err(failure)),
             Ok(movement) => {
-                // After a round, an earlier move would be sent again, and undo this one.
+                // Earlier moves that conflict with this one are dropped.
+                // After a round they would be sent again, and undo it.
                 let is_overruled =
                     |(name, leg): (&String, &Leg)| movement.legs.get(name).is_some_and(|it| it.to != leg.to);
                 for (earlier, _) in self.0.extract_if(.., |_, it| it.legs.iter().any(is_overruled)) {
@@ -101,7 +102,8 @@ impl Moves {
         }
     }
 
-    /// A round has ended. It ignores a move that is ordered while it lasts, and frees what the next holder has not taken yet.
+    /// Sends the moves again that the ledger has forgotten. Called when a round has ended: a round ignores moves that
+    /// are ordered while it lasts, and frees resources that the next holder has not taken yet.
     pub(crate) fn send_again(&self, ledger: &Ledger, out: &mut Outbox) {
         for movement in self.0.values() {
             let is_forgotten = |name: &String| {

@@ -419,7 +419,8 @@ impl Lab {
         }
     }
 
-    /// How long nothing will happen. A heartbeat has no deadline, so it may be due at any time.
+    /// The time until the next deadline of any node.
+    /// 0 if heartbeats are on: they have no deadline, so one may be due at any time.
     fn quiet_ms(&self) -> u64 {
         let left =
             |(id, cluster): (&NodeId, &Cluster)| Some(cluster.poll_timeout()?.0.since(self.clock(*id)));

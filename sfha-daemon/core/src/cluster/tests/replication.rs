@@ -23,7 +23,7 @@ use crate::{Command, Event, NodeId};
 #[derive(Default)]
 pub(super) struct Copies {
     positions: BTreeMap<NodeId, Position>,
-    /// These nodes have received one more write of that service than the others.
+    /// Each entry is a node that has received one more write of the named service than the other nodes.
     ahead: Vec<(NodeId, &'static str)>,
     wait_for: Vec<String>,
     /// What all calls of `position` fail with.

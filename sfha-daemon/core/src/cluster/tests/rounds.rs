@@ -66,7 +66,7 @@ fn quorum_that_comes_back_in_the_same_group_is_agreed_on_anew() {
     lab.form(&[1, 3]);
     lab.pass(DAEMON_LOST + 300);
     assert!(is_operational(&lab));
-    // Only another daemon can tell it what that side has recorded.
+    // Node 1 takes nothing yet: only another daemon can tell it what the other side has recorded.
     assert!(lab.holders("a").is_empty());
     lab.start(3);
     lab.pass(10_000);

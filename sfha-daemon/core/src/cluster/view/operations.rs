@@ -1,5 +1,5 @@
-//! The operations that are under way. Adding, removing and growing need no record of their own: the state has their goal, and
-//! each node works towards it.
+//! The operations that are under way. Adding, removing and growing need no record of their own: the state has their
+//! goal, and each node works towards it.
 
 use sfha_proto::operation::{OperationKind as Kind, OperationStatus, OperationStep as Step};
 use sfha_proto::replication::CopyState;
@@ -58,6 +58,7 @@ impl View<'_> {
         all
     }
 
+    /// The status of an operation whose `step` the copies carry out, with the progress of the slowest copy.
     /// `None` if no copy is at that step.
     fn on_copies(
         &self,

@@ -28,7 +28,8 @@ impl View<'_> {
             .then(|| invalid("name", service, "no-primary"))
     }
 
-    /// The state comes from a backup, and no node has a copy of that volume. The chosen one imports its own folders.
+    /// Whether no node has a copy of the service's volume, as when the state comes from a backup. The node that an
+    /// operator chooses then imports its own folders.
     fn awaits_backup(&self, service: &str) -> bool {
         let lacks_data = |node| self.ledger.copy(service, node).is_some_and(|it| it.position.is_none());
         self.state.volume_of(service).is_some()
@@ -52,7 +53,8 @@ impl View<'_> {
         {
             return Some(already("in-sync"));
         }
-        // As the primary of the record, such a copy imports that folder from its own node.
+        // A copy that only lacks a folder counts too:
+        // once the record names it as the primary, it imports that folder from its own node.
         let lacks_folder = |it: &DriverProblem| {
             it.parts().0 == DriverProblem::LacksFolder && !self.ledger.is_active(service)
         };

@@ -89,7 +89,8 @@ impl View<'_> {
         })
     }
 
-    /// A resource stays with its node, even before its start, while the node that it has to move to may lose its power.
+    /// The wait of a resource whose next holder may be about to be powered off. Meanwhile the resource stays with its
+    /// present node, even if it has not started there yet.
     fn wait_for_target(&self, name: &str) -> Option<Wait> {
         let target = self.ledger.target(name).filter(|node| awaits_power_off(self.state, *node))?;
         Some(wait_for(WaitCause::Fencing, Some(self.state.node_name(target))))

@@ -161,8 +161,8 @@ impl Local {
         needs_proof
     }
 
-    /// The ledger gives it to this node, or is about to after a direct handover. The node may have gone into standby since it
-    /// accepted that handover.
+    /// Whether the ledger gives the resource to this node, or is about to after a direct handover. A handover only
+    /// counts while this node is a candidate: the node may have gone into standby since it accepted.
     fn is_granted(&self, cx: &GrantContext<'_>, name: &str) -> bool {
         cx.ledger.is_held_by(name, cx.me)
             || (self.handovers.is_early(name) && cx.grants.candidates(cx).contains(&cx.me))

@@ -93,7 +93,8 @@ pub(super) fn choose(cx: &GrantContext<'_>, name: &str, candidate: &Candidate, o
     choices.find(|(copy, _)| suffices(copy)).map_or(choice, |(_, choice)| choice)
 }
 
-/// The snapshots of several volumes reach two replicas in any order. If each had the newest of one volume, their group would
+/// Whether `to` has a replica of this volume, but is behind this node on another copy of the same group. Snapshots of
+/// several volumes reach two replicas in any order. If each node had the newest snapshot of one volume, the group would
 /// move between the two for ever.
 fn would_bounce(cx: &GrantContext<'_>, name: &str, to: NodeId) -> bool {
     let is_replica =

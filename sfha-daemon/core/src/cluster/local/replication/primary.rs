@@ -56,7 +56,8 @@ pub(super) struct Primary {
     /// `position` has succeeded, and `lead` comes next.
     is_read: bool,
     failing_since: Option<Time>,
-    /// When it was last known to fail, if its copies have every acknowledged write. Their lag only counts from then.
+    /// When the primary was last known to be failing. The lag of its copies only counts from then. Only set if the
+    /// copies have every acknowledged write.
     failed_until: Option<Time>,
     floor: Floor,
     /// When the next node will have lagged for too long.
@@ -103,7 +104,8 @@ impl Primary {
         (self.samples.back().map(|sample| sample.question), self.lags.clone())
     }
 
-    /// How far each copy may be behind now that the primary has stopped. `None` if its position was never read.
+    /// How far each copy may be behind, in milliseconds, once the primary has stopped.
+    /// `None` if the primary's position was never read.
     pub fn final_lags(&self, now: Time) -> Option<Vec<(NodeId, u64)>> {
         let read_at = self.samples.back()?.at;
         let lag = |node: &NodeId| (*node, millis(now.since(self.lags_since(*node).unwrap_or(read_at))));
@@ -151,7 +153,7 @@ fn millis(lag: Duration) -> u64 {
     u64::try_from(lag.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// A restart on the same node would not help.
+/// Whether the problem is one that a restart on the same node would not mend.
 fn cannot_work(problem: &DriverProblem) -> bool {
     matches!(problem, DriverProblem::Hung | DriverProblem::DiskStalled | DriverProblem::DiskError)
 }
@@ -265,9 +267,10 @@ impl Local {
                 (database.copy.report.problem, primary.failing_since) = (Some(problem), Some(now));
                 return;
             }
-            // The copy imports the folder at its next start. A failure could take the service from the only node that has it.
+            // The service restarts, and the copy imports the new folder as it starts. Counting this as a failure could
+            // move the service away from the only node that has the folder.
             Answer::Failed(DriverProblem::NewFolder) => return self.held.restart_on_request(cx, out, name),
-            // As on a single server, it goes on when its disk does.
+            // The service cannot move. As on a single server, it waits until its disk works again.
             Answer::Failed(problem @ DriverProblem::DiskStalled) if !must_move => (problem, u64::MAX),
             Answer::Failed(problem @ (DriverProblem::DiskStalled | DriverProblem::DiskError))
                 if must_move =>
@@ -381,9 +384,11 @@ pub(super) fn wait_for(cx: &GrantContext<'_>, name: &str, primary: &Primary) -> 
     names
 }
 
-/// The lags of the copies that lack what was `promoted`, in milliseconds: a promotion makes no copy younger.
+/// The lags, in milliseconds, of the copies that are behind the `promoted` position. They carry over to the new
+/// primary, because a promotion brings no copy up to date.
 ///
-/// The copy of a volume is as old as its snapshot. Any other lags as it did behind the last primary.
+/// The lag of a volume's copy follows from the time of its snapshot. Any other copy keeps the lag that it had behind
+/// the last primary, less this node's own.
 fn inherited_lags(
     cx: &GrantContext<'_>,
     name: &str,

@@ -1,4 +1,5 @@
-//! Whether another node could help a service that keeps failing. A move interrupts the whole group of that service.
+//! Decides whether a service that keeps failing should move to another node.
+//! A move interrupts the service's whole group.
 
 use std::time::Duration;
 
@@ -9,18 +10,19 @@ use crate::cluster::local::Local;
 use crate::config::resources::Service;
 use crate::time::Time;
 
-/// A service has proven itself once it has run for its start timeout and this long. A container that keeps restarting, or a
-/// check that never passes, only counts as a failure after the start timeout.
+/// A service has proven itself once it has run for its start timeout plus this time. The start timeout is added because
+/// a restarting container, or a check that never passes, only counts as a failure after it.
 const PROVING_TIME: Duration = Duration::from_secs(120);
 
-/// The failures of a service are taken for its own, and not for those of its node, until it has proven itself.
+/// Marks a service whose failures are blamed on the service itself, not on its node, until it has proven itself.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Suspicion {
     runs_since: Option<Time>,
 }
 
 impl Local {
-    /// An operator starts a service whose files may have changed. Replication would carry a mistake to every node.
+    /// Puts a service under suspicion if this node is the primary of its volume. Called when an operator stops or
+    /// restarts the service: its files may have changed, and replication would carry a mistake to every node.
     pub(crate) fn suspect_change(&mut self, cx: &GrantContext<'_>, name: &str) {
         let record = cx.state.files_of(name).volume.and_then(|volume| cx.state.copies.get(&volume));
         if record.is_some_and(|it| it.primary == cx.me) {
@@ -28,7 +30,7 @@ impl Local {
         }
     }
 
-    /// Must come before the failures of a turn are counted.
+    /// Begins, updates or ends the suspicion of a service. Must be called before the failures of a turn are counted.
     pub(super) fn follow_suspicion(&mut self, cx: &GrantContext<'_>, name: &str, now: Time) {
         if cx.state.stopped.contains(name) {
             return self.suspect_change(cx, name);
@@ -59,7 +61,8 @@ impl Local {
         moves && !self.services.suspicions.contains_key(name)
     }
 
-    /// Whether its group has a service that works without it, and that is not only there for others.
+    /// Whether a move would interrupt another service of the group: one that works here, is not ordered with this
+    /// service, and does not merely support other resources.
     fn would_disturb(&self, cx: &GrantContext<'_>, name: &str) -> bool {
         let order = cx.state.order();
         let ordered = order.ordered_with(name);
@@ -71,7 +74,7 @@ impl Local {
     }
 }
 
-/// Other nodes could take its group now, and it has failed on each of them.
+/// Whether there are other nodes that could take the service's group now, and the service has failed on all of them.
 fn has_failed_elsewhere(cx: &GrantContext<'_>, name: &str) -> bool {
     let group = cx.state.order().group_of(name);
     let others = cx.state.nodes.keys().filter(|node| **node != cx.me && cx.ledger.ranks().contains(**node));

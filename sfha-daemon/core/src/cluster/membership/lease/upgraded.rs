@@ -1,6 +1,8 @@
-//! The nodes that run a release with leases. An older one would not wait for the lease of a holder outside its ring.
+//! The nodes that run a release with leases.
+//! A node with an older release would not wait for the lease of a holder outside its ring.
 //!
-//! Each node keeps them on its own disk, so that a cold start without a node does not put that node in doubt.
+//! Each node stores this list on its own disk, so that a node that is missing at a cold start is still known to have
+//! leases.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,7 +15,7 @@ use crate::ids::{Member, NodeId};
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Upgraded {
     known: BTreeSet<NodeId>,
-    /// As on this node's disk. One of them may have been downgraded while this node was off.
+    /// The list on this node's disk. A node in it may have been downgraded while this node was off.
     remembered: BTreeSet<NodeId>,
 }
 
@@ -30,7 +32,8 @@ impl Upgraded {
         &self.remembered
     }
 
-    /// What is remembered only counts if all members of a majority remember it: one of them has met that node last.
+    /// Updates the known nodes from the hellos of a round. A remembered node only counts if the members are a majority
+    /// and all remember it: one of them has then met that node most recently.
     pub(super) fn merge(&mut self, cx: &NodeContext<'_>, hellos: &BTreeMap<Member, Hello>) {
         let reports =
             || hellos.iter().filter_map(|(member, hello)| Some((member.node, hello.lease.as_ref()?)));
@@ -45,7 +48,7 @@ impl Upgraded {
         self.known.extend(reports().map(|(node, _)| node));
     }
 
-    /// Has what the round has shown written.
+    /// Has the list on disk rewritten if the round has changed it.
     pub(super) fn remember(
         &mut self,
         cx: &NodeContext<'_>,

@@ -25,7 +25,7 @@ impl Scene {
         scene
     }
 
-    /// Returns the messages that arrive meanwhile.
+    /// Lets `seconds` pass, and returns the messages that arrive meanwhile.
     fn run(&mut self, seconds: u64) -> String {
         let mut arrived = Vec::new();
         for _ in 0..seconds / 2 {

@@ -21,7 +21,7 @@ fn critical() -> Service {
     Service { critical: true, ..application("/srv/a") }
 }
 
-/// For that many seconds, it dies wherever it starts. Returns how often its neighbour has been stopped so far.
+/// For `seconds`, makes `db` fail wherever it starts. Returns how often its neighbour `web` has been stopped so far.
 fn keep_failing(lab: &mut Lab, seconds: u64) -> usize {
     for _ in 0..seconds {
         lab.holders("db").into_iter().for_each(|node| unit(lab, node, "db", UnitState::Failed));

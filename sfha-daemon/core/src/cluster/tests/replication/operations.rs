@@ -43,11 +43,11 @@ struct Scene {
     runner: Runner,
     requests: u64,
     steps: Vec<String>,
-    /// The fault strikes when so many beginnings and ends of orders have passed.
+    /// The fault, and how many beginnings and ends of orders pass before it strikes.
     fault: Option<(usize, Fault)>,
     restore_result: Result<(), Failure>,
     are_copies_fed: bool,
-    /// Each question of a precopy finds one more byte of ten.
+    /// The bytes that a precopy has copied, out of ten. Each request for its progress adds one.
     precopied: u64,
 }
 
@@ -150,7 +150,7 @@ impl Scene {
         self.lab.answers[&request].clone().map(drop)
     }
 
-    /// Returns whether the fault was due.
+    /// Brings about the fault if it is due, and returns whether it was.
     fn strike(&mut self) -> bool {
         let Some((_, fault)) =
             self.fault.take_if(|(left, _)| std::mem::replace(left, left.saturating_sub(1)) == 0)
@@ -185,7 +185,7 @@ impl Scene {
         self.runner.next(core, "db", core.state().operations.get("db")?, self.lab.clock(core.me()))
     }
 
-    /// Runs until the operation ends, or for that long.
+    /// Runs until the operation ends, but for at most `seconds`.
     fn run(&mut self, seconds: u64) {
         for _ in 0..seconds * 1000 / TICK_MS {
             let shown = self.shown();
@@ -210,7 +210,7 @@ impl Scene {
         }
     }
 
-    /// Returns why it has failed, once the service has had time to start.
+    /// Runs the operation to its end, and gives the service time to start. Returns the operation's problem, if any.
     fn end(&mut self) -> Option<OperationProblem> {
         self.run(300);
         assert!(self.shown().has_ended(), "{:?} {:?}", self.steps, self.core().status());
@@ -355,7 +355,7 @@ fn all_copies_restart_unless_a_node_stays_away() {
 
 #[test]
 fn no_copy_that_works_restarts_while_another_is_down() {
-    // The first replica has restarted.
+    // The fault strikes once the first replica has restarted.
     let mut scene = Scene { fault: Some((4, Fault::NodeLost(1))), ..Scene::rolling() };
     assert_eq!((scene.end(), scene.has_restarted(2)), (Some(CopyDown), false));
     assert_eq!(scene.steps, ["settings", "restart-replica n1", "restart-replica n3", "failed n1"]);

@@ -14,7 +14,8 @@ fn drill(service: Service) -> Scene {
     Scene::new(lab(service), |core| (Task::Drill(plan(core)), None))
 }
 
-/// The service proves itself wherever it runs, except on the `broken` node, where it dies. A slow start fails.
+/// Plays the drill to its end, and returns the outcomes of its trials. The service proves itself wherever it runs,
+/// except on the `broken` node, where it dies. A slow start fails.
 fn play(scene: &mut Scene, broken: Option<NodeId>) -> Vec<TrialOutcome> {
     for _ in 0..300 {
         scene.run(1);
