@@ -67,7 +67,7 @@ pub enum Answer {
     /// Of `Lead`: done, but the operator should know this.
     Warning(DriverProblem),
     Failed(DriverProblem),
-    /// Of `Rebuild`, `Start` and `Release`, in percent. Another answer follows.
+    /// Of `Rebuild`, `Start` and `Release`: the percentage that is done. Another answer follows.
     Progress(u8),
 }
 
@@ -97,7 +97,7 @@ pub struct Position {
     /// Stands for settings that all copies have to share, such as who may connect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub settings: Option<String>,
-    /// Stands for the settings that the primary has passed on, or that a replica has received from it.
+    /// A fingerprint of the settings that the primary has passed on, or that a replica has received from the primary.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub carried: Option<String>,
     /// The paths under which rebuilds have kept earlier data, the oldest first.

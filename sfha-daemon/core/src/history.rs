@@ -184,7 +184,7 @@ pub struct Tracker {
     unnoticed_losses: BTreeMap<String, (u64, Time)>,
     /// What each copy had kept when that was last known, by service and node.
     kept: BTreeMap<(String, String), Vec<String>>,
-    /// The same for the deletions that each volume has reported.
+    /// The deletions of snapshots that each volume has last reported, by service and node.
     deletions: BTreeMap<(String, String), Vec<sfha_proto::volume::Deletion>>,
     /// By service and node.
     troubles: BTreeMap<(String, String), Vec<copies::Trouble>>,

@@ -161,7 +161,7 @@ pub struct ClusterState {
     pub copies: BTreeMap<String, Record>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub retired: BTreeMap<String, Retired>,
-    /// The nodes that have the newest data of removed services.
+    /// For each removed service: the node that was its last primary, and so has its newest data.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub last_primaries: BTreeMap<String, NodeId>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -253,7 +253,7 @@ pub struct Node {
     /// Nodes of one site may be lost together.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub site: Option<String>,
-    /// It votes and relays, but gets no resource and no copy.
+    /// The node is a witness: it votes and relays, but gets no resource and no copy.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub witness: bool,
 }
@@ -298,7 +298,8 @@ pub struct Invite {
     pub ip: Option<IpAddr>,
     /// Expiry, in seconds since 1970.
     pub expires: i64,
-    /// `HOST:PORT` at which the members call the new node, until it is admitted. Without it, the new node calls them.
+    /// `HOST:PORT` at which the members call the new node until it is admitted.
+    /// If absent, the new node calls the members.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub endpoint: Option<String>,
     /// The node that has made the token. In older versions, no other accepts the one-time key.

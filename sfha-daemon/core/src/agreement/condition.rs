@@ -17,7 +17,7 @@ pub struct Condition {
     pub relayed: BTreeMap<String, String>,
     /// The largest packet that reaches a node, where that is less than the mesh's MTU.
     pub narrow_paths: BTreeMap<String, u32>,
-    /// The nodes behind its own router that only answer at a public address.
+    /// The nodes that are behind the same router as this node, but only answer at a public address.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub needs_line_for: Vec<String>,
     /// The round trip to each distant node, in milliseconds.
@@ -27,13 +27,13 @@ pub struct Condition {
     pub lacks: BTreeMap<String, (Obstacle, Option<String>)>,
     /// The volumes and folders that a Compose project would leave behind on this node, by service.
     pub local_data: BTreeMap<String, Vec<String>>,
-    /// By service.
+    /// The tie to another service that a Compose project needs and lacks, by service.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub missing_ties: BTreeMap<String, MissingTie>,
     /// The containers that are in trouble, by service and by their name in its Compose project.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub containers: BTreeMap<String, BTreeMap<String, ContainerProblem>>,
-    /// The services that have run well here with their present version.
+    /// The services that have run well on this node with their present version.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub proofs: BTreeMap<String, Proof>,
     /// The services that it holds in maintenance, and whose unit is down. The core finds them itself.
@@ -44,9 +44,9 @@ pub struct Condition {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Proof {
-    /// A Unix time.
+    /// When the service last ran well, as a Unix time.
     pub at: i64,
-    /// That run goes on.
+    /// The service is still running well.
     pub lasts: bool,
 }
 

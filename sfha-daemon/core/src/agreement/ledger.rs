@@ -67,7 +67,8 @@ pub struct Ledger {
     /// The last leader.
     #[serde(default)]
     pub leader: Option<NodeId>,
-    /// Resources that an operator moved, or that have failed everywhere: they stay until a node returns.
+    /// Resources that an operator has moved, or that have failed on every node.
+    /// They stay where they are until a node returns.
     #[serde(default)]
     pub kept: BTreeSet<String>,
     /// The candidates of the last assignment.
@@ -102,7 +103,7 @@ pub struct Ledger {
     /// The copies of replicated services, by service and node. Every member reports its own.
     #[serde(skip)]
     pub copies: BTreeMap<String, BTreeMap<NodeId, CopyReport>>,
-    /// The percentage of the files of a removed service that each node has handed back. It decides nothing.
+    /// For each removed service: the percentage of its files that each node has handed back. Only the status uses it.
     #[serde(skip)]
     pub handed_back: BTreeMap<String, BTreeMap<NodeId, u8>>,
     /// What each node should only get if no other can take it. Every member reports its own, and all ignore it while
@@ -531,7 +532,7 @@ impl Ledger {
         self.has_failed(state, name) && failures > state.services.get(name).map(|service| service.restarts)
     }
 
-    /// That node has given up on the service, and keeps it.
+    /// Whether `node` has given up restarting the service, but remains its holder.
     #[must_use]
     pub fn rests_on(&self, state: &ClusterState, name: &str, node: NodeId) -> bool {
         self.is_held_by(name, node) && !self.is_unable(name, node) && self.has_given_up(state, name, node)

@@ -141,7 +141,8 @@ impl Constraints {
         chain.map_or(&[], Vec::as_slice)
     }
 
-    /// A resource, all that it needs, and all that needs it. Unlike its chain, it lacks what only needs the same things.
+    /// The resource itself, everything that it needs, and everything that needs it. Unlike the resource's chain, this
+    /// leaves out resources that merely need the same things.
     #[must_use]
     pub fn ordered_with<'a>(&'a self, name: &'a str) -> BTreeSet<&'a str> {
         let mut all = reachable(&self.firsts, name);
@@ -149,7 +150,7 @@ impl Constraints {
         all
     }
 
-    /// Whether an operator's stop explains that this resource does not run.
+    /// Whether an operator has stopped this resource, one that it needs, or one that it is colocated with.
     #[must_use]
     pub fn is_stopped_on_purpose(&self, state: &ClusterState, name: &str) -> bool {
         let is_bound = |it: &Constraint| matches!(it, Constraint::Colocation { resource, with } if resource == name && state.stopped.contains(with));
@@ -162,7 +163,7 @@ impl Constraints {
         self.areas.iter().flatten()
     }
 
-    /// The group of that resource, the leading one first.
+    /// The group that contains the resource, with the leading resource first.
     #[must_use]
     pub fn group_of(&self, name: &str) -> &[String] {
         let mut area =
@@ -310,7 +311,7 @@ impl Plan {
     }
 }
 
-/// Includes the start.
+/// All names that can be reached from `start` along `edges`, including `start`.
 fn reachable<'a>(edges: &'a BTreeMap<String, Vec<String>>, start: &'a str) -> BTreeSet<&'a str> {
     let (mut seen, mut next) = (BTreeSet::new(), vec![start]);
     while let Some(name) = next.pop() {

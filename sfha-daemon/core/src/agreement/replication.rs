@@ -139,7 +139,8 @@ impl Ledger {
             && lags
     }
 
-    /// No copy follows while a service runs nowhere, but its files can be edited or restored on its last primary.
+    /// Whether the service runs nowhere, and an editable copy is ahead of the copy on `node`. No replica follows while
+    /// the service is down, but its files can be edited or restored on its last primary.
     #[must_use]
     pub fn may_lack_edits(&self, name: &str, node: NodeId) -> bool {
         let own = self.copy(name, node).and_then(CopyReport::number);
@@ -152,7 +153,8 @@ impl Ledger {
                 .any(|(_, it)| it.is_editable() && it.number() > own)
     }
 
-    /// The record only drops a failed copy of a volume while the service runs.
+    /// Whether `node` has a replica of a volume, and that replica has failed. The record of copies may still list it,
+    /// because the record only drops a failed copy while the service runs.
     #[must_use]
     pub fn has_failed_volume(&self, state: &ClusterState, name: &str, node: NodeId) -> bool {
         state.volume_of(name).is_some()

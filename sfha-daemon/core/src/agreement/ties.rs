@@ -12,19 +12,20 @@ use crate::state::sharing::Paths;
 #[derive(Debug, Default)]
 pub struct Needs {
     pub paths: Paths,
-    /// The names of Docker's bridges.
+    /// The names of the Docker bridge networks that the project uses.
     pub networks: BTreeSet<String>,
-    /// The names of its own containers.
+    /// The names of the project's own containers.
     pub containers: BTreeSet<String>,
-    /// The containers whose network, processes or volumes it uses.
+    /// The containers whose network, processes or Docker volumes the project uses.
     pub joined: BTreeSet<String>,
 }
 
-/// One tie for each project that lacks any. Of two projects on a network, only one is asked to join the other.
+/// Returns one missing tie for each project that lacks any.
+/// If two projects share a network, only one of them is asked to join the other.
 #[must_use]
 pub fn missing(state: &ClusterState, projects: &BTreeMap<String, Needs>) -> BTreeMap<String, MissingTie> {
     let order = Constraints::of(state);
-    // A tie to the VIP leaves both free to restart alone.
+    // Projects on one network are tied to the group's VIP if there is one, so that each can restart alone.
     let vip_of = |name: &str| order.group_of(name).iter().find(|it| state.vips.contains_key(*it));
     let weight =
         |name: &str| (vip_of(name).is_some(), order.group_of(name).len(), order.group_of(name).first());

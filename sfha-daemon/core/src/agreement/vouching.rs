@@ -53,7 +53,8 @@ pub struct LeaseReport {
 /// What a round shows about a member's resources.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Verdict {
-    /// No majority can have closed it, or no missing node can act on that: it keeps what it owns, whatever any ledger says.
+    /// The member keeps what it owns, whatever any ledger says:
+    /// no majority can have closed it, or no missing node can act on such a closing.
     Vouched,
     /// A missing node may have taken them.
     Closed,

@@ -222,7 +222,7 @@ pub enum Command {
     Operation {
         change: Box<Change>,
     },
-    /// All of them take effect, or none.
+    /// Several changes of operations. Either all of them take effect, or none does.
     Operations {
         changes: Vec<Change>,
     },

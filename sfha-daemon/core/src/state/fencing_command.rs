@@ -46,7 +46,7 @@ pub enum FencingCommand {
     Clear {
         node: NodeId,
         at: i64,
-        /// Its fencing had begun, but no order has left. That fencing does not count towards the limits.
+        /// The node's fencing had begun, but no order was sent. Such a fencing does not count towards the limits.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         is_unordered: bool,
     },

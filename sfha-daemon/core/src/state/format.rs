@@ -72,7 +72,8 @@ impl ClusterState {
         };
         let mut next = self.clone();
         match (next.apply(command), command) {
-            // It repeats all settings. A node that cannot read them may not refuse it like the others.
+            // `Configure` repeats all settings, so even a refused one needs their format. A node that cannot read them
+            // might not refuse the command as the others do.
             (Err(_), Command::Configure { .. }) => self.format_of_settings(),
             (Err(_), _) => own,
             (Ok(()), _) if next.adds_folders_to(self) => Feature::AddedFolders.format(),

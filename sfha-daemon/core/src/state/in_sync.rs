@@ -113,7 +113,8 @@ pub enum CopyCommand {
     Replace(NodeId),
     /// An operator has this replica restarted or rebuilt, in place of any earlier request.
     Ask(NodeId, CopyTask),
-    /// The service is about to be removed. A command of its own, because older nodes apply the removal, too.
+    /// Records the primary of a service that is about to be removed.
+    /// This is a separate command, because older nodes apply the removal too.
     RememberPrimary,
     /// Changes nothing. Its sender learns from the acknowledgements that the removal of the service is on disk.
     ConfirmRemoval,

@@ -16,7 +16,8 @@ pub const MTU: std::ops::RangeInclusive<u32> = 1280..=9000;
 /// WireGuard's persistent keepalive in seconds, short enough to keep NAT mappings open (wg(8)).
 pub const KEEPALIVE_S: u16 = 25;
 
-/// The same for a new node that is called: there must be no pause between WireGuard's rounds of handshakes.
+/// The keepalive towards a new node that the members call.
+/// It is short, so that WireGuard does not pause between its rounds of handshakes.
 const CALL_KEEPALIVE_S: u16 = 1;
 
 /// Configuration of a WireGuard peer.

@@ -26,15 +26,16 @@ impl ClusterState {
         let is_vip = |ip: &IpAddr| self.vips_with(*ip).next().is_some();
         let is_heard_by_all = heard.len() + 1 >= self.nodes.len();
         let heard = || heard.iter().copied().filter(|ip| ip.is_ipv4() == known.is_ipv4() && !is_vip(ip));
-        // A neighbour on the LAN cannot tell that a public address has changed. Behind two routers, that address is a
-        // private one, too, and the node that is silent may be the only one to use it.
+        // A neighbour on the LAN cannot tell that a public address has changed, so private addresses are usually
+        // ignored. Behind two routers the outer address is private too, and a silent node may be the only one that uses
+        // it. Private addresses therefore only count if all nodes have reported.
         let needs_public = !is_heard_by_all || !is_private(known.ip()) || heard().any(|ip| !is_private(ip));
         let new: BTreeSet<IpAddr> = heard().filter(|ip| !(needs_public && is_private(*ip))).collect();
         new.first().filter(|_| new.len() == 1).map(|ip| SocketAddr::new(*ip, known.port()))
     }
 }
 
-/// Whether the Internet does not route that address.
+/// Whether the address is private, unique local or link-local. The Internet routes none of these.
 #[must_use]
 pub fn is_private(ip: IpAddr) -> bool {
     match ip {

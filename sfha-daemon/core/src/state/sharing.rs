@@ -26,9 +26,10 @@ impl Paths {
 /// The files that follow a service to another node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Files {
-    /// The folders of its own volume, and those of the services that it goes with.
+    /// The folders of the service's own volume, and of the volumes of the services that it goes with.
     pub replicated: Vec<String>,
-    /// The service itself if it has a volume, or else the one whose volume has the folder of its project.
+    /// The service whose volume has this service's files: the service itself if it has a volume, or else the one whose
+    /// volume contains the project's folder.
     pub volume: Option<String>,
 }
 
@@ -46,7 +47,7 @@ impl ClusterState {
         Files { replicated, volume: found.map(|(owner, _)| owner.to_owned()) }
     }
 
-    /// The services whose volumes have some of these paths, each with the first such path.
+    /// The services whose volumes contain any of `paths`, each with the first such path.
     pub fn lenders<'a>(&'a self, paths: &'a Paths) -> impl Iterator<Item = (&'a String, &'a String)> {
         self.services.iter().filter_map(|(name, service)| {
             Some((name, paths.all().find(|path| is_inside(path, service.replicated_folders()))?))
@@ -67,7 +68,8 @@ impl Limits<'_> {
         self.state.services.values().any(|it| is_inside(path, it.replicated_folders()))
     }
 
-    /// Whether a volume has that folder, or could take its place.
+    /// Whether `path` can follow a service to another node:
+    /// a volume contains it already, or could be mounted in its place.
     #[must_use]
     pub fn can_follow(&self, path: &str) -> bool {
         let volumes = self.state.services.values().flat_map(|it| it.replicated_folders());
@@ -75,7 +77,8 @@ impl Limits<'_> {
         self.is_replicated(path) || (may_be_replicated(path) && !has_mount)
     }
 
-    /// The folders that a project has to add to its own volume. Its own folder comes first, and is never left out.
+    /// The folders that a project has to add to its own volume.
+    /// The project's folder comes first, and is not left out even if it is excluded.
     #[must_use]
     pub fn folders(&self, project: &Paths) -> Vec<String> {
         let data = project.written.iter().filter(|it| self.can_follow(it) && !is_inside(it, self.excluded));
@@ -83,14 +86,15 @@ impl Limits<'_> {
         outermost(&Vec::from_iter(new.cloned()))
     }
 
-    /// What a project would write to outside of any volume, although no operator has excluded it.
+    /// The paths that a project would write to outside of any volume, although no operator has excluded them.
     #[must_use]
     pub fn left_behind(&self, project: &Paths) -> Vec<String> {
         let left = project.written.iter().filter(|it| !self.can_follow(it) && !is_inside(it, self.excluded));
         outermost(&Vec::from_iter(left.cloned()))
     }
 
-    /// The folders that several of these projects use. Each gets a volume of its own, which no project's failure stops.
+    /// The folders that several of `projects` use. Each gets a volume of its own, so that the failure of one project
+    /// does not stop that volume.
     #[must_use]
     pub fn shared(&self, projects: &[&Paths]) -> Vec<String> {
         let mut all = outermost(&Vec::from_iter(projects.iter().flat_map(|it| self.folders(it))));
@@ -101,7 +105,7 @@ impl Limits<'_> {
     }
 }
 
-/// A folder takes the position of the first path that lies in it.
+/// Drops the paths that lie inside another one. Each remaining folder takes the position of the first path in it.
 fn outermost(paths: &[String]) -> Vec<String> {
     let around =
         |inner: &String| paths.iter().filter(|it| Path::new(inner).starts_with(it)).min_by_key(|it| it.len());
@@ -121,7 +125,7 @@ mod tests {
         text.split_whitespace().map(str::to_owned).collect()
     }
 
-    /// `FOLDER WRITTEN… | READ…`
+    /// Parses `FOLDER WRITTEN… | READ…`.
     fn paths(text: &str) -> Paths {
         let (written, read) = text.split_once('|').unwrap_or((text, ""));
         let mut written = words(written);

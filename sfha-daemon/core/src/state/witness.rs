@@ -12,7 +12,8 @@ impl ClusterState {
         self.nodes.get(&node).is_some_and(|it| it.witness)
     }
 
-    /// A node cannot become a witness while a resource or its data depends on that node alone.
+    /// Makes a node a witness, or an ordinary node again. A node cannot become a witness while a resource or its data
+    /// depends on that node alone.
     pub(super) fn set_witness(&mut self, node: NodeId, witness: bool) -> Result<(), Failure> {
         let (mut next, node_name) = (self.clone(), self.node_name(node));
         let entry = next.nodes.get_mut(&node).ok_or_else(|| not_found("node", &node_name))?;

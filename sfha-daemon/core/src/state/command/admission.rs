@@ -155,7 +155,7 @@ impl ClusterState {
         self.corosync.config_version += 1;
         if let Some(entry) = self.invites.get_mut(invite_id) {
             entry.redeemed = Some(Redeemed { node: id, public_key: public_key.to_owned() });
-            // From now on, the members call the node's own key.
+            // Once the node is admitted, the members call it under its own key instead of the token's.
             entry.endpoint = None;
         }
         Ok(())

@@ -74,7 +74,7 @@ impl ClusterState {
         Ok(())
     }
 
-    /// Whether that node may have a resource: it is no witness, and `only` does not leave it out.
+    /// Whether `node` may hold the resource: the node is no witness, and the resource's `only` does not exclude it.
     #[must_use]
     pub fn allows(&self, name: &str, node: NodeId) -> bool {
         let only = self.vips.get(name).map(|vip| &vip.only).or_else(|| Some(&self.services.get(name)?.only));
