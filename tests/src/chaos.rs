@@ -371,8 +371,8 @@ impl Chaos {
         nodes.map(|node| format!("--- {}\n{}", node.name(), journal(node))).collect()
     }
 
-    /// Nodes, and when by their daemons' journals something happened there. `known` keeps what earlier rounds have read,
-    /// because a journal drops its oldest lines in a long run.
+    /// Returns the nodes and times of the events that `what` finds in the daemons' journals. `known` keeps what earlier
+    /// rounds have read, because a journal drops its oldest lines in a long run.
     fn logged_times(&self, known: &Logged, what: impl Fn(&str) -> Vec<u128>) -> Result<Vec<(usize, u128)>> {
         let mut all = known.lock().unwrap_or_else(PoisonError::into_inner);
         for node in self.cluster.lab().nodes() {

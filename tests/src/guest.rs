@@ -82,7 +82,7 @@ impl Guest {
         Ok(guest)
     }
 
-    /// Has it boot the kernel of another series, such as `6.12`.
+    /// Makes the guest boot the kernel of another series, such as `6.12`.
     pub fn with_kernel(self, series: &str) -> Result<Self> {
         let kernel = Kernel::find(Some(series))?;
         fs::write(self.initramfs(), kernel.initramfs()?)?;

@@ -18,7 +18,7 @@ pub const VIP: Ipv4Addr = Ipv4Addr::new(192, 168, 2, 100);
 /// What the nodes at home name as their endpoints.
 #[derive(Debug, Clone, Copy)]
 pub enum Endpoints {
-    /// Nothing: the router lets nothing in.
+    /// No endpoint is named, and the router lets nothing in.
     Detected,
     /// Forwarded ports.
     Forwarded,
@@ -65,7 +65,8 @@ pub fn wait_for_lan(cluster: &Cluster) -> Result<()> {
         .with_context(|| format!("{:?}", HOME.map(|it| cluster.mesh(it))))
 }
 
-/// Sets the clock of sfha and its WireGuard by an offset, such as `-30m`. The first call counts from the next boot.
+/// Sets the clock of sfha and its WireGuard to an offset, such as `-30m`.
+/// The first call only takes effect at the next boot.
 pub fn set_clock(node: &Node, offset: &str) -> Result<()> {
     let environment = "[Service]\nEnvironment=LD_PRELOAD=/usr/$LIB/faketime/libfaketimeMT.so.1 \
         FAKETIME_TIMESTAMP_FILE=/etc/clock FAKETIME_NO_CACHE=1 FAKETIME_DONT_FAKE_MONOTONIC=1 SFHA_WIREGUARD=userspace\n";
@@ -75,7 +76,7 @@ pub fn set_clock(node: &Node, offset: &str) -> Result<()> {
     node.write_file("/etc/clock", offset)
 }
 
-/// Takes the line down for that time, and the IPv6 prefix with it. The VIP must stay where it is.
+/// Takes the line and the IPv6 prefix away for `time`, and checks that the VIP stays where it is.
 pub fn outlive_break(cluster: &Cluster, time: Duration) -> Result<()> {
     let holder = cluster.wait_active("web", &cluster.all(), MAX_WAIT)?;
     let watcher = cluster.lab().watch_address(VIP.into())?;

@@ -1,4 +1,4 @@
-//! A receiver of HTTP requests on the lab's client. It stands for the targets of alerts.
+//! A receiver of HTTP requests on the lab's client. It stands in for the targets of alerts.
 
 use std::io::{self, BufRead as _, BufReader, Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
@@ -10,22 +10,22 @@ use serde_json::Value;
 use crate::cluster::MAX_WAIT;
 use crate::lab::{Lab, wait_for};
 
-/// Where the nodes reach it.
+/// The address at which the nodes reach the inbox.
 pub const INBOX: &str = "10.77.0.250:8025";
 
-/// It listens until the test ends.
+/// An HTTP server that listens until the test ends.
 #[derive(Clone, Default)]
 pub struct Inbox(Arc<Mutex<Received>>);
 
 #[derive(Default)]
 struct Received {
-    /// Paths and bodies.
+    /// The path and the body of each accepted request.
     requests: Vec<(String, String)>,
     refusal: Option<&'static str>,
 }
 
 impl Inbox {
-    /// It accepts all requests.
+    /// Starts an inbox that accepts all requests.
     pub fn open(lab: &Lab) -> Result<Self> {
         let (inbox, listener) =
             (Self::default(), lab.client().within_network(|| Ok(TcpListener::bind(INBOX)?))?);
@@ -53,12 +53,13 @@ impl Inbox {
         write!(stream, "HTTP/1.1 {}\r\nContent-Length: 0\r\n\r\n", received.refusal.unwrap_or("200 OK"))
     }
 
-    /// The status with which it refuses requests from now on, and any headers after it.
+    /// Makes the inbox refuse requests with `status`, which may be followed by headers.
+    /// With `None`, it accepts them again.
     pub fn refuse(&self, status: Option<&'static str>) {
         self.received().refusal = status;
     }
 
-    /// Removes the bodies of the requests whose path begins so.
+    /// Removes the requests whose path begins with `path`, and returns their bodies.
     pub fn take(&self, path: &str) -> Vec<String> {
         self.received().requests.extract_if(.., |it| it.0.starts_with(path)).map(|it| it.1).collect()
     }

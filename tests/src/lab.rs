@@ -140,7 +140,7 @@ impl LabOptions {
         self
     }
 
-    /// Puts these nodes on one LAN behind one router. Its line is that of the first node's [site](Self::site).
+    /// Puts these nodes on one LAN behind one router. The router uses the line of the first node's [site](Self::site).
     pub fn home(mut self, nodes: &[usize], nat: Nat) -> Self {
         self.routers.push((nodes.iter().copied().collect(), nat));
         self

@@ -21,7 +21,7 @@ pub fn follow(cluster: &Cluster, page: &str, heading: &str) -> Result<()> {
     let (all, first) = (cluster.lab().nodes(), &cluster.lab().nodes()[..1]);
     for block in section.split("```").skip(1).step_by(2) {
         let (_, body) = block.split_once('\n').context("an empty block")?;
-        // A comment names the file. In a script, it follows the line of the interpreter.
+        // A comment in the first line names the file. In a script, that comment follows the `#!` line.
         let script = body.split_once('\n').filter(|_| body.starts_with("#!")).map(|(_, rest)| rest);
         match script.unwrap_or(body).strip_prefix("# ").and_then(|file| file.split_once('\n')) {
             Some((CONFIG, text)) => {

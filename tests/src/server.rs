@@ -12,28 +12,28 @@ use crate::cluster::{Cluster, MAX_WAIT, target_folder};
 use crate::lab::{LabOptions, Node, PLAIN_FOLDER, debian_13_with_services, wait_until};
 use crate::pages::root;
 
-/// In an order in which plain Compose can start them.
+/// The projects, in an order in which plain Compose can start them.
 pub const PROJECTS: [&str; 7] = ["db", "wiki", "blog", "photos", "git", "dns", "proxy"];
 
 /// The first free address of the lab's network, which `sfha protect` proposes.
 pub const ADDRESS: &str = "10.77.0.240";
 
-/// Both servers accept a registry there without TLS.
+/// The address of a registry that both servers accept without TLS.
 pub const REGISTRY: &str = "10.77.0.3:5001";
 
 /// A cluster whose first node runs the projects without sfha.
 pub struct Server {
-    /// Its third node is the witness.
+    /// The cluster, whose third node is the witness.
     pub cluster: Cluster,
 }
 
 impl Server {
-    /// With the seven projects.
+    /// Sets up the server with the seven projects.
     pub fn new(label: &str) -> Result<Self> {
         Self::running(label, include_str!("../applications/server/install.sh"))
     }
 
-    /// With what a script starts from the image `base`.
+    /// Sets up the server with the projects that `script` starts from the container image `base`.
     pub fn running(label: &str, script: &str) -> Result<Self> {
         let system = match env::var_os("SFHA_SERVER_SYSTEM") {
             Some(root) => root.into(),
@@ -56,7 +56,7 @@ impl Server {
         Ok(server)
     }
 
-    /// Returns both outputs of a script.
+    /// Runs a script on a node, and returns its standard output and standard error together.
     pub fn run(&self, node: usize, script: &str) -> Result<String> {
         let script = format!("export SFHA_LANG=en DOCKER_BUILDKIT=0; exec 2>&1; {script}");
         let output = self.cluster.node(node).exec_within(20 * MAX_WAIT, &["sh", "-ec", &script])?;
@@ -64,7 +64,7 @@ impl Server {
         Ok(output.stdout)
     }
 
-    /// What a client gets through the proxy.
+    /// Returns what a client gets for `path` through the proxy.
     pub fn get(&self, address: &str, path: &str) -> String {
         self.ask(&[
             "curl",

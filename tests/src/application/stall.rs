@@ -4,10 +4,10 @@ use anyhow::Result;
 
 use crate::lab::{Node, PLAIN_FOLDER};
 
-/// Where a node has its volumes.
+/// The folder in which a node keeps its volumes.
 pub const VOLUMES: &str = "/var/lib/sfha-volumes";
 
-/// Moves a folder to a disk of its own. No program may use the folder.
+/// Moves a folder to a disk of its own. No program may be using the folder.
 pub fn add_disk(node: &Node, folder: &str) -> Result<()> {
     node.sh(&format!(
         "set -e; cd {PLAIN_FOLDER}; truncate -s 4G disk; mkfs.xfs -q disk; mount --mkdir disk new
@@ -16,7 +16,7 @@ pub fn add_disk(node: &Node, folder: &str) -> Result<()> {
     .map(drop)
 }
 
-/// That disk stalls until this is dropped.
+/// Keeps the disk of a folder stalled until this value is dropped.
 #[derive(Debug)]
 pub struct Stall<'a>(&'a Node, &'a str);
 

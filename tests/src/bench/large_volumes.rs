@@ -18,15 +18,15 @@ use crate::cluster::{Cluster, MAX_WAIT, package, target_folder};
 use crate::lab::{Lab, LabOptions, Node, wait_until};
 use crate::rng::Rng;
 
-/// The count of the files, and their mean length in bytes.
+/// The sizes to measure: the number of files, and their mean length in bytes.
 const SIZES: [(u64, u64); 2] = [(20_000, 15_000), (200_000, 15_000)];
 
-/// It writes four lines of log a second. Its own stop and start take no time.
+/// The application, which writes four lines of log a second. Its own stop and start take no time.
 const UNIT: &str = "[Service]\nExecStart=sh -c 'while date +%%s.%%N | tee -a /run/beats >>/srv/app/log; do sleep 0.25; done'\n";
 
 const ADD: &str = "sfha --lang en service add app app.service --replicate /srv/app --only node1,node2";
 
-/// These are also the names of the series.
+/// The rows of the table, which are also the names of the series.
 const ROWS: [&str; 11] = [
     "the application is down at `add`, s",
     "the application is down at `remove`, s",
@@ -48,7 +48,7 @@ fn sizes() -> Vec<(u64, u64)> {
     std::env::var("SFHA_BENCH_FILES").ok().and_then(parse).map_or(SIZES.into(), |it| vec![it])
 }
 
-/// The title of each, its package, and its size.
+/// The columns of the table, each with its title, its package and its size.
 fn columns() -> Vec<(String, PathBuf, (u64, u64))> {
     let packages = package().into_iter().chain(std::env::var_os("SFHA_OLD_DEB").map(PathBuf::from));
     let column = |file: &Path, size: (u64, u64)| {
@@ -107,7 +107,8 @@ fn long(node: &Node, script: &str) -> Result<String> {
     node.exec_within(Duration::from_secs(3600), &["sh", "-ec", script])?.ok()
 }
 
-/// The longest pause of the application during that script, and the time from its end to the script's.
+/// Runs a script. Returns the application's longest pause, and the time from the end of that pause to the end of the
+/// script, in seconds.
 fn downtime(node: &Node, script: &str) -> Result<(f64, f64)> {
     let beats = long(node, &format!(": >/run/beats; sleep 1; {{ {script}; }} >&2; sleep 1; cat /run/beats"))?;
     let beats: Vec<f64> = beats.lines().map(str::parse).collect::<Result<_, _>>()?;
@@ -115,7 +116,7 @@ fn downtime(node: &Node, script: &str) -> Result<(f64, f64)> {
     gaps.max_by(|one, other| one.0.total_cmp(&other.0)).context("the application has not run")
 }
 
-/// The path of each file, as this machine reaches it.
+/// Returns a function from the number of a file to the path at which this machine reaches it.
 fn files(node: &Node) -> Result<impl Fn(u64) -> PathBuf> {
     let pid = node.pid()?;
     Ok(move |number| format!("/proc/{pid}/root/srv/app/{}/{number}", number / 200).into())
@@ -156,7 +157,7 @@ fn go_in(cluster: &Cluster, (count, bytes): (u64, u64), note: &mut impl FnMut(us
 fn wear(cluster: &Cluster, count: u64, plan: Plan, note: &mut impl FnMut(usize, f64)) -> Result<()> {
     let ([primary, copy], mut rng) = ([0, 1].map(|it| cluster.node(it)), Rng::new(1));
     let file = files(primary)?;
-    // This ages the volume.
+    // Random edits age the volume.
     for _ in 0..10_000 {
         File::options().write(true).open(file(rng.below(count)))?.write_all_at(b"edit", 0)?;
         sleep(Duration::from_millis(2));
@@ -185,7 +186,7 @@ fn wear(cluster: &Cluster, count: u64, plan: Plan, note: &mut impl FnMut(usize, 
     Ok(())
 }
 
-/// `None` if no node takes over.
+/// Stalls the primary's disk, and returns the time until the takeover; `None` if no node takes over.
 fn stall(cluster: &Cluster) -> Result<Option<Duration>> {
     add_disk(cluster.node(0), VOLUMES)?;
     long(cluster.node(0), ADD)?;
@@ -195,7 +196,7 @@ fn stall(cluster: &Cluster) -> Result<Option<Duration>> {
         .map(|_| begun.elapsed()))
 }
 
-/// In Markdown; empty if this part was not measured.
+/// The results as a Markdown table; empty if this part was not measured.
 pub(super) fn table(report: &Report) -> String {
     let titles =
         Vec::from_iter(columns().into_iter().map(|it| it.0).filter(|it| report.count(it, ROWS[0]) > 0));

@@ -1,4 +1,4 @@
-//! A whole server: how long its projects are away beside Compose alone, and what they cost at rest.
+//! Measures a whole server: how long its projects are down, compared with Compose alone, and what they cost at rest.
 
 use std::fmt::Write as _;
 use std::process::Command;
@@ -15,10 +15,10 @@ const SYSTEM: &str = "server";
 const FIRST_ADDRESS: &str = "10.77.0.1";
 const COUNTS: [usize; 2] = [2, 20];
 
-/// The first snapshots and their commits are over by then.
+/// The time after which the first snapshots and their commits are over.
 const SETTLE_TIME: Duration = Duration::from_secs(35);
 
-/// The columns of the cost at rest: their names, their nodes, and the names of their programs.
+/// The columns of the cost at rest, each with its title, its node, and a pattern for the names of its programs.
 const COSTS: [(&str, usize, &str); 4] = [
     ("holder: sfha", 0, "^sfha"),
     ("holder: Docker", 0, "^dockerd"),
@@ -52,7 +52,7 @@ fn outages(plan: Plan, report: &mut Report) -> Result<()> {
         server.run(2, "sfha status --wait 3m; sleep 10")?;
         let holder = server.cluster.active_on("server", &[0, 1, 2]).context("no holder")?;
         let prober = server.cluster.lab().client().probe(ADDRESS.parse()?)?;
-        // A request to the dead node would only be repeated after a second.
+        // The prober waits for the VIP first: a request sent to the dead node would only be repeated after a second.
         let cut =
             || server.cluster.node(holder).cut().and_then(|_| prober.wait_answered_by(1 - holder, MAX_WAIT));
         measure("cut_gap", ADDRESS, &|| cut().map(drop))?;
@@ -102,7 +102,7 @@ fn rest(plan: Plan, report: &mut Report) -> Result<()> {
     Ok(())
 }
 
-/// In Markdown; empty if this part was not measured.
+/// The results as Markdown tables; empty if this part was not measured.
 pub(super) fn tables(report: &Report) -> String {
     if report.count(SYSTEM, "cut_gap") == 0 {
         return String::new();

@@ -1,4 +1,5 @@
-//! Random faults of a home: two nodes behind one router, and a rented one. A seed chooses the kind of home and its faults.
+//! Random faults of a home: two nodes behind one router, and a rented node.
+//! A seed chooses the kind of home and its faults.
 //!
 //! Each fault begins as soon as all nodes are members again after the last one.
 
@@ -13,7 +14,7 @@ use crate::home::{self, Endpoints, HOME};
 use crate::lab::{AddressWatcher, LabOptions, Nat};
 use crate::rng::Rng;
 
-/// Consecutive seeds go through these.
+/// The kinds of home. Consecutive seeds take them in turn.
 const KINDS: [(Nat, Endpoints); 4] = [
     (Nat::Cone, Endpoints::Detected),
     (Nat::Carrier, Endpoints::Detected),
@@ -23,7 +24,7 @@ const KINDS: [(Nat, Endpoints); 4] = [
 
 const FAULTS_OF_A_HOME: usize = 8;
 
-/// From the return of the line until the home answers the rented node.
+/// The longest time allowed from the return of the line until the home answers the rented node.
 const BACK_WITHIN: Duration = Duration::from_secs(5);
 
 /// How long a machine takes to get the time from the Internet.
@@ -43,23 +44,23 @@ enum Fault {
     Blackout { is_late: bool, line: Return },
 }
 
-/// What a router has when its line is back.
+/// The state of the router when its line is back.
 #[derive(Debug, Clone, Copy)]
 enum Return {
-    /// Its address, its prefix and its mappings.
+    /// The router has kept its address, its prefix and its mappings.
     Unchanged,
-    /// Its usual address and prefix, but no mappings.
+    /// The router has its usual address and prefix, but no mappings.
     Restarted,
-    /// Another address and another prefix.
+    /// The router has another address and another prefix.
     Renumbered,
 }
 
 /// The totals of a run.
 #[derive(Debug, Default)]
 pub struct Summary {
-    /// Clusters.
+    /// The number of homes that were played, each on a new cluster.
     pub homes: usize,
-    /// Breaks of a line, none of which has interrupted the VIP.
+    /// The number of breaks of a line. None of them has interrupted the VIP.
     pub breaks: usize,
     /// The longest time from the return of a line until the home answered the rented node.
     pub slowest_return: Duration,
@@ -99,7 +100,7 @@ fn draw(rng: &mut Rng) -> Fault {
     match rng.below(9) {
         0 => Fault::Blackout { is_late: rng.chance(500), line },
         1 | 2 => Fault::PowerCut(rng.pick(&[RENTED, HOME[0], HOME[1]]).unwrap_or(RENTED)),
-        // Longer than a mapping lasts behind CGNAT.
+        // This break can outlast a mapping behind CGNAT.
         3 => Fault::Break(Duration::from_millis(rng.range(12_000, 40_000)), line),
         4 => {
             Fault::Unplug(rng.pick(&HOME).unwrap_or(HOME[0]), Duration::from_millis(rng.range(2000, 15_000)))
@@ -136,7 +137,7 @@ impl Home {
         Ok(())
     }
 
-    /// Returns how long the home took to answer the rented node again.
+    /// Breaks the line for `time`, and returns how long the home then took to answer the rented node again.
     fn outlive_break(&self, time: Duration, line: Return) -> Result<Duration> {
         let cluster = &self.cluster;
         let holder = cluster.wait_active("web", &cluster.all(), MAX_WAIT)?;

@@ -25,7 +25,8 @@ pub(crate) struct Kernel {
 }
 
 impl Kernel {
-    /// The newest one of a series such as `6.12`. Without one, `SFHA_KERNEL` names it, or it is the oldest series.
+    /// Finds the newest kernel of a series such as `6.12`. The default series is the one in `SFHA_KERNEL`, or else the
+    /// oldest that is installed.
     pub(crate) fn find(series: Option<&str>) -> Result<Self> {
         let entries = fs::read_dir("/usr/lib/modules").into_iter().flatten().flatten();
         let versions = entries.filter_map(|entry| entry.file_name().into_string().ok());

@@ -56,17 +56,17 @@ impl Nat {
 /// Between the last bytes of the nodes and those of floating addresses.
 const FIRST_HOST: u8 = 50;
 
-/// From a router's usual address to its other one.
+/// The offset from a router's usual address to its other one.
 const OTHER_HOST: u8 = 32;
 
-/// The port that a router forwards to the first node of the lab; the next node has the next one.
+/// The port that a router forwards to the first node of the lab. Each further node gets the next port.
 const FIRST_PORT: usize = 51_001;
 
 /// The router of one node.
 #[derive(Debug, Clone)]
 pub(crate) struct Router {
     place: Place,
-    /// The first node behind it, whose port on the switch it has.
+    /// The first node behind the router. The router takes that node's port on the switch.
     index: usize,
     node: usize,
 }
@@ -124,7 +124,7 @@ impl Router {
         })
     }
 
-    /// Puts a later node on its LAN.
+    /// Puts a further node on the router's LAN.
     pub(crate) fn add_node(&self, node: usize) -> Result<()> {
         Ok(fs::write(self.place.dir().join(format!("router{node}")), self.index.to_string())?)
     }
@@ -151,7 +151,8 @@ impl Router {
         netns::nft(&self.netns(), &table).map(|()| (outside, port).into())
     }
 
-    /// A router without its line has no public address, so NAT loopback ends, too.
+    /// Connects or disconnects the router's line.
+    /// Without its line a router has no public address, so NAT loopback ends too.
     pub(crate) fn set_online(&self, is_online: bool) -> Result<()> {
         let chain = "add table ip line\nadd chain ip line down { type filter hook prerouting priority raw; }";
         let rule = match is_online {
@@ -198,8 +199,8 @@ impl Router {
         self.reconnect(false)
     }
 
-    /// Takes its usual public address or its other one, and forgets all connections. Linux by itself would keep those of
-    /// forwarded ports, and go on sending them from the old address.
+    /// Gives the router its usual public address or its other one, and makes it forget all connections. Linux by itself
+    /// would keep the connections of forwarded ports, and go on sending their packets from the old address.
     pub(crate) fn reconnect(&self, is_other: bool) -> Result<()> {
         let configure = address::configure(FIRST_HOST + self.number() + u8::from(is_other) * OTHER_HOST);
         netns::ip(&self.netns(), &format!("addr flush dev eth0 scope global\n{configure}"))?;

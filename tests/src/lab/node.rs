@@ -112,18 +112,18 @@ impl Node {
         Router::of(&self.place, self.index)
     }
 
-    /// Has its router forward a port to its WireGuard, with NAT loopback. Returns that public endpoint.
+    /// Has the node's router forward a port to the node's WireGuard, with NAT loopback. Returns that public endpoint.
     pub fn forward_port(&self) -> Result<std::net::SocketAddr> {
         self.router().context("the node has no router")?.forward_port()
     }
 
-    /// Connects its router to the Internet, or disconnects it.
+    /// Connects the node's router to the Internet, or disconnects it.
     pub fn set_online(&self, is_online: bool) -> Result<()> {
         self.router().context("the node has no router")?.set_online(is_online)
     }
 
-    /// Its router forgets all connections, and gets its usual public address or another one. Forwarded ports only work at
-    /// the usual one.
+    /// Makes the node's router forget all connections, and take its usual public address or another one. Forwarded
+    /// ports only work at the usual address.
     pub fn reconnect(&self, has_other_address: bool) -> Result<()> {
         self.router().context("the node has no router")?.reconnect(has_other_address)
     }
