@@ -19,7 +19,7 @@ fn random_faults_break_nothing_and_are_survived() {
     println!("{summary:?}");
 }
 
-/// It takes a quarter of that time.
+/// This test takes a quarter of `SFHA_CHAOS_SECONDS`.
 #[test]
 fn random_faults_of_a_home_are_survived() {
     let time = Duration::from_secs(number("SFHA_CHAOS_SECONDS", 60)) / 4;

@@ -93,7 +93,7 @@ fn streams_and_layouts_work_on_linux_6_12() {
     pass_storage_tests("6.12");
 }
 
-/// The tests of the drivers are built beside this program.
+/// Runs the drivers' storage tests in a guest with a kernel of `series`. Their program is built beside this one.
 fn pass_storage_tests(series: &str) {
     let all = std::fs::read_dir(std::env::current_exe().unwrap().with_file_name("")).unwrap().flatten();
     let built = all.filter(|it| {

@@ -143,7 +143,8 @@ impl World {
         self.after(wait, Scheduled::Fence(FenceCall { by, pid, id, target, call, result }));
     }
 
-    /// TCP tries each second, and the driver gives up after five.
+    /// Returns how long a connection to the device takes, and its result.
+    /// TCP retries each second, and the driver gives up after five seconds.
     fn connect_to_device(&self, is_bad: bool) -> (u64, CallResult) {
         let wait = self.devices_cut_until.saturating_sub(self.now).next_multiple_of(1000 * MS);
         let fails = wait >= CONNECT_TIME || (is_bad && self.now < self.api_down_until);
@@ -292,8 +293,8 @@ impl World {
     }
 
     /// No node outside this node's group has that thing, as far as the group can know: it was released in order, the
-    /// node was seen off or confirmed by an operator, or its watchdog must have reset it. Nor is this node about to
-    /// lose its power to a device that is in time.
+    /// node was seen off or confirmed by an operator, or its watchdog must have reset it. Also checks that no device is
+    /// still due to cut this node's power.
     pub(super) fn check_harmless(&mut self, node: NodeId, thing: &str) {
         let Some(fencing) = self.scenario.fencing else { return };
         let now = self.now;

@@ -136,7 +136,8 @@ pub struct World {
     pub(super) api_down_until: u64,
     /// The line to the fencing devices is broken until then.
     pub(super) devices_cut_until: u64,
-    /// When a late fencing device cuts the power of each node. It forgets the order if the node goes off before.
+    /// When a late fencing device will cut the power of each node.
+    /// The device forgets the order if the node goes off earlier.
     pub(super) power_offs: BTreeMap<NodeId, u64>,
     /// No more faults.
     pub(super) settling: bool,

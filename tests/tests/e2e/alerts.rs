@@ -1,4 +1,4 @@
-//! Alerts reach each kind of target, also late and without their writer, and their URLs stay secret.
+//! Alerts reach each kind of target, even late or without the node that wrote them, and their URLs stay secret.
 
 use std::time::Duration;
 

@@ -59,7 +59,7 @@ fn snapshots_lose_nothing_silently() {
     traps::check(&replicated(Application::Plain)).unwrap();
 }
 
-/// Its processes hang in their writes, and cannot end.
+/// Moves a service off a stalled disk, on which its processes hang in their writes and cannot end.
 fn leave_a_stalled_disk(application: Application, to: &str) {
     let site = Site::new(application).unwrap();
     let (cluster, first) = (&site.cluster, site.cluster.node(0));

@@ -45,7 +45,7 @@ pub fn import(node: &Node, engine: &str) {
     .unwrap();
 }
 
-/// The copy has the same ID, unlike a second import.
+/// Copies the container image to another node. The copy has the same ID, which a second import would not.
 fn copy_image(from: &Node, to: &Node, engine: &str) {
     let archive = from.sh(&format!("/usr/bin/{engine} save {IMAGE} | base64")).unwrap();
     to.write_file("/root/image", &archive).unwrap();

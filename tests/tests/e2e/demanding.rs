@@ -15,7 +15,7 @@ use crate::recipes::on_all;
 
 const PROGRAMS: [&str; 4] = ["mongodb", "gitea", "prometheus", "postgresql"];
 
-/// Each program acknowledges so many writes before each fault.
+/// The number of writes that each program acknowledges before each fault.
 const WRITES: usize = 12;
 
 struct Scene {
@@ -77,7 +77,7 @@ impl Scene {
         printed.ok().map(|it| it.trim().to_owned()).filter(|it| !it.is_empty())
     }
 
-    /// Returns the primary, once all nodes are ready and all programs write.
+    /// Waits until all nodes are ready and all programs write, and returns the primary.
     fn settle(&self) -> usize {
         self.cluster.lab().heal().unwrap();
         on_all(&self.cluster, |node| {
@@ -95,7 +95,7 @@ impl Scene {
         wait_in_sync(&self.cluster, &self.cluster.all()).unwrap()
     }
 
-    /// When the first write that the program no longer has was acknowledged.
+    /// The time at which the program acknowledged the earliest write that it has lost; `None` if it has lost none.
     fn first_loss(&self, program: &str) -> Option<Instant> {
         let (asked, listed) =
             (Instant::now(), wait_for(program, MAX_WAIT, || self.ask(program, "list")).unwrap());

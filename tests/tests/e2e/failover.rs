@@ -169,7 +169,8 @@ fn a_frozen_holder_keeps_its_address_until_its_kernel_stops_answering() {
     watched.finish();
 }
 
-/// The others cannot probe it: only the filter keeps it from answering clients. Before Linux 6.6, `test.sh` skips it.
+/// The other nodes cannot probe the holder, so only the filter keeps it from answering clients. Before Linux 6.6,
+/// `test.sh` skips this test.
 #[test]
 fn a_frozen_holder_that_is_cut_off_stops_answering_before_another_takes_over() {
     let cluster = Cluster::fresh(LabOptions::unique("silent").nodes(3)).unwrap();

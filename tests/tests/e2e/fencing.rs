@@ -333,7 +333,8 @@ fn a_node_without_power_is_fenced_at_once_and_one_that_only_restarts_something_i
     watched.finish();
 }
 
-/// The holder and its slow device are behind the line of the others. `make soak-fencing` has fifty breaks.
+/// A break of the other nodes' line cuts them off from both the holder and its slow fencing device.
+/// `make soak-fencing` runs fifty breaks.
 #[test]
 fn a_node_that_returns_with_the_line_to_its_device_stays_on() {
     let watched = Watched::new("own-line", 3);

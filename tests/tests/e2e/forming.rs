@@ -57,7 +57,7 @@ fn three_nodes_become_a_cluster_with_one_command_each() {
     what_is_reported_as_done_outlasts_a_power_cut(&cluster);
 }
 
-/// The power goes right after `leave`, `join` and `backup`.
+/// The power is cut right after each of `leave`, `join` and `backup`.
 fn what_is_reported_as_done_outlasts_a_power_cut(cluster: &Cluster) {
     let node = cluster.node(2);
     let cut_after = |args: &[&str]| {

@@ -1,4 +1,4 @@
-//! Two nodes at home outlive their line to the Internet.
+//! Two nodes at home keep working when their line to the Internet fails.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use sfha_tests::lab::{LabOptions, Nat, wait_until};
 
 use crate::common::{rounds, stays};
 
-/// Longer than any detection.
+/// The length of a break, which is longer than any failure takes to be detected.
 const BREAK: Duration = Duration::from_secs(8);
 
 fn fresh() -> Cluster {
@@ -88,7 +88,7 @@ fn a_node_that_boots_with_a_late_clock_returns_once_it_is_set() {
         set_clock(node, "-30m").unwrap();
         node.cut().unwrap();
     }
-    // The rented node can no longer call them.
+    // The router forgets its mappings, so that the rented node cannot call the nodes at home.
     nodes[0].rebind(52_001).unwrap();
     nodes[0].boot().unwrap();
     stays("the refusal", BREAK, || cluster.agreed(&[0, 1]).is_none());
@@ -108,7 +108,7 @@ fn no_break_at_home_powers_off_the_rented_node() {
     }
 }
 
-/// The rented node, with another address on the same interface.
+/// Gives the rented node another address on the same interface.
 fn move_rented(cluster: &Cluster, from: &str, to: &str) {
     let script = format!(
         "sysctl -qw net.ipv4.conf.eth0.promote_secondaries=1; ip addr add {to}/24 dev eth0; ip addr del {from}/24 dev eth0"

@@ -27,7 +27,8 @@ fn move_to_second(cluster: &Cluster, count: usize) {
     cluster.wait_all_on(1, count).unwrap();
 }
 
-/// The lines about VIPs fill the end of each journal, which is all that a failed test prints.
+/// The journals without their lines about VIPs.
+/// A failed test only prints the end of each journal, which those lines would fill.
 fn journals_without_vips(cluster: &Cluster) -> String {
     let journals = cluster.lab().nodes().iter().map(|node| node.journal(&["-o", "short-precise"]).unwrap());
     journals.collect::<String>().split_inclusive('\n').filter(|line| !line.contains("vip")).collect()

@@ -143,7 +143,7 @@ fn leftovers_and_second_copies_do_no_harm(cluster: &Cluster) {
     assert_eq!(moved(cluster, "wiki", &[]), 0);
     wait_wiki(cluster, "no failure", |it| it.failures == 0);
 
-    // As version 1 of Compose leaves a container whose successor did not start.
+    // A container is renamed, as version 1 of Compose leaves it when its successor did not start.
     let names = || run(cluster.node(0), "docker ps --format '{{.Names}}' | sort");
     let before = names();
     run(cluster.node(0), "docker rename $(docker ps --format '{{.ID}} {{.ID}}_{{.Names}}' | sed -n 1p)");
@@ -253,7 +253,7 @@ fn a_built_image_and_an_anonymous_volume_follow_a_replicated_project() {
     );
     run(second, &format!("docker image inspect {old}"));
 
-    // The first node does not start without a volume that a new version has added.
+    // The first node does not start the project without the Docker volume that a new version has added.
     run(
         second,
         "sed -i 's|files:/files|&, more:/more|; s|true}|&, more: {}|' compose.yaml; sfha service restart wiki",

@@ -53,7 +53,7 @@ fn new_secrets_interrupt_nothing_and_the_old_ones_open_nothing() {
     let (token, mut used) = (cluster.token(0).unwrap().token, BTreeSet::from(keys(cluster, 3)));
     let holder = watched.served_by_one_of(&members);
 
-    // Corosync does not wait for a late member when it switches keys, so that one may leave the ring for a second.
+    // Corosync does not wait for a late member when it switches keys, so such a member may leave the ring for a second.
     let corosync = || cluster.unit_pid(holder, "corosync.service").unwrap();
     let (before, moves) = (corosync(), watched.watcher.report().holdings.len());
     let prober = cluster.lab().client().probe(crate::common::vip()).unwrap();
@@ -125,7 +125,7 @@ fn a_renewal_ends_well_after_a_power_cut_in_any_stage_and_reaches_nodes_that_wer
         assert_renewed(cluster, &all, &mut used);
     }
 
-    // A node that loses its place in the ring during the renewal is not away.
+    // A node that drops out of the ring during the renewal is not reported as away.
     let crash =
         r#"until [[ $(</var/lib/sfha/state.json) == *'"writing"'* ]]; do :; done; pkill -KILL -x corosync"#;
     let mut crashed = cluster.node(2).spawn(&["bash", "-c", crash]).unwrap();

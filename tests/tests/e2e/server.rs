@@ -24,7 +24,7 @@ impl Scene {
         scene
     }
 
-    /// On the holder.
+    /// Runs a script on the holder.
     fn run(&self, script: &str) -> String {
         self.run_on(self.holder, script)
     }
@@ -65,7 +65,7 @@ impl Scene {
         );
     }
 
-    /// When the containers other than the blog's have started.
+    /// The start times of all containers except the blog's.
     fn starts(&self) -> String {
         self.run("docker inspect --format '{{.State.StartedAt}}' db wiki photos git dns proxy")
     }
@@ -210,7 +210,7 @@ fn a_whole_server_is_protected_and_given_back_on_debian_13() {
     scene.give_back();
 }
 
-/// The standby pulls an image if its holder has no room to pack it.
+/// The other server pulls a container image from the registry if the holder has no room to pack that image.
 #[test]
 fn images_of_a_registry_and_a_joined_container_follow_on_debian_13() {
     let server = Server::running("registry", "").unwrap();

@@ -1,4 +1,4 @@
-//! The page about backups, from the nightly job to new servers.
+//! Follows the manual's page about backups, from the nightly job to the restore on new servers.
 
 use sfha_tests::cluster::{Cluster, MAX_WAIT};
 use sfha_tests::database::wait_in_sync;
@@ -18,7 +18,7 @@ fn servers(label: &str) -> Cluster {
     cluster
 }
 
-/// The steps of the page for a cluster that still runs. The second node is the holder.
+/// Follows the page's steps for a cluster that still runs. The second node is the holder.
 fn restore_in_place(cluster: &Cluster, repository: &str) {
     let holder = cluster.node(1);
     let copy_has = |text: &str| {

@@ -295,7 +295,7 @@ fn databases_and_a_compose_project_keep_their_data_through_an_upgrade() {
     cluster.down().unwrap();
 }
 
-/// Stores a number, and then confirms it.
+/// A unit that stores each number that a client sends, and then confirms it.
 const UPLOADS: &str =
     "[Service]\nExecStart=busybox nc -ll -p 8080 -e sh -c 'read n; echo >/srv/alice/app/$$n && echo $$n'\n";
 

@@ -86,7 +86,7 @@ fn wait_problem(cluster: &Cluster, node: usize, problem: &str) {
     wait_copy(cluster, node, problem, |it| it.problem.as_ref().is_some_and(|it| it.as_str() == problem));
 }
 
-/// Until the next boot, that program takes so many seconds more. `/run/copying` shows that it has begun.
+/// Makes `program` take `seconds` longer until the next boot. `/run/copying` appears once the program has begun.
 fn slow_down(node: &Node, program: &str, seconds: u32) {
     let script = format!(
         "#!/bin/sh\n[ ! -e /run/slow ] || {{ touch /run/copying; sleep $(cat /run/slow); }}\nexec /usr/sbin/{program} \"$@\"\n"
@@ -95,7 +95,8 @@ fn slow_down(node: &Node, program: &str, seconds: u32) {
     node.sh(&format!("chmod +x /usr/local/bin/{program}; echo {seconds} >/run/slow; sync -f /")).unwrap();
 }
 
-/// A lease keeps any other program from opening that file for 45 s. `/run/copying` shows that one has tried.
+/// Takes a file lease, which keeps any other program from opening `file` for 45 s.
+/// `/run/copying` appears once a program has tried.
 fn hold_up_copy_of(node: &Node, file: &str) {
     let lease = r#"$SIG{IO} = sub { mkdir "/run/copying" }; open IT, shift; fcntl IT, 1024, 1 or die; mkdir "/run/leased"; sleep while 1"#;
     node.write_file("/run/lease.pl", lease).unwrap();
@@ -141,7 +142,7 @@ fn start_without_the_data_disk(cluster: &Cluster) {
     wait_in_sync(cluster, ALL).unwrap();
 }
 
-/// The client is killed as soon as the cluster has the request.
+/// Begins a restore, and kills the client as soon as the cluster has the request.
 fn begin_restore(node: &Node, snapshot: &str) {
     node.sh(&format!("sfha --lang en volume restore app {snapshot} --yes 2>&1 | {{ grep -qm1 disconnect && pkill -KILL -x sfha; }}")).unwrap();
 }
@@ -224,7 +225,7 @@ fn files_follow_go_back_in_time_and_are_handed_back() {
     assert!(
         third.sh("! sfha --lang en volume restore app never --yes 2>&1").unwrap().contains("no node has")
     );
-    // One more stop would push that snapshot out.
+    // After these two restarts, one more stop would push out the snapshot that is to be restored.
     for _ in 0..2 {
         first.sh("sfha service restart app").unwrap();
         wait_in_sync(&cluster, ALL).unwrap();
@@ -507,7 +508,7 @@ fn a_lost_new_folder_is_given_up_on_request_and_a_slow_or_lone_node_gets_its_fil
     in_folder(second, "touch new");
 }
 
-/// The client is killed once the file with the lease is being copied.
+/// Runs a command that begins a precopy, and kills the client once the copy has reached the file that is held up.
 fn begin_precopy(node: &Node, command: &str) {
     hold_up_copy_of(node, "'/srv/my app/origin'");
     node.sh(&format!("{command} & until rmdir /run/copying; do sleep 0.1; done; kill -KILL $!")).unwrap();

@@ -38,7 +38,7 @@ fn a_node_without_the_package_joins_serves_and_changes_to_the_package() {
     cluster.down().unwrap();
 }
 
-/// Cargo clones this repository, so it builds the last commit. It does not optimise, to save time.
+/// Cargo clones this repository, so it builds the last commit. Optimisation is off to save time.
 #[test]
 #[ignore = "needs root"]
 fn programs_from_a_git_url_form_a_cluster() {

@@ -113,7 +113,8 @@ impl NameServer {
     fn start(program: Program) -> Self {
         // Debian's AppArmor profile confines named to its own folders.
         let folder = tempfile::tempdir_in("/var/cache/bind").or_else(|_| tempfile::tempdir()).unwrap();
-        // Until the server listens, another test could get the same port, and both servers would share it.
+        // The lock is held until the server listens.
+        // Otherwise another test could get the same port, and both servers would share it.
         let turn = fs::File::open(std::env::current_exe().unwrap()).unwrap();
         turn.lock().unwrap();
         let port = listener().local_addr().unwrap().port();

@@ -123,12 +123,12 @@ impl Run {
         }
     }
 
-    /// No node reaches a fencing device for that time.
+    /// Keeps all nodes from reaching any fencing device for `time`.
     pub fn cut_fencing_devices(&mut self, time: Duration) {
         self.world.devices_cut_until = self.world.now + micros(time);
     }
 
-    /// A late fencing device has accepted to power the node off, and has yet to do it.
+    /// Whether a late fencing device has accepted an order to power the node off, and has yet to carry it out.
     #[must_use]
     pub fn is_ordered_off(&self, node: NodeId) -> bool {
         self.world.power_offs.contains_key(&node)

@@ -77,7 +77,7 @@ fn the_primary_waits_for_a_lost_copy_until_most_disks_have_dropped_it() {
     });
 }
 
-/// The last node receives nothing. No primary runs for as long as `max_lag`, but two together do.
+/// Node 3 receives nothing. Neither primary runs for as long as `max_lag`, but the two together do.
 #[test]
 fn a_promotion_makes_no_stalled_copy_younger() {
     for is_restart in [true, false] {

@@ -107,7 +107,8 @@ fn a_node_that_goes_off_after_its_order_has_timed_out_is_replaced_despite_the_mi
     });
 }
 
-/// Its host starts the node again at once. A second order would again be carried out after its return, and so on.
+/// The node's host starts it again at once.
+/// A second order would again be carried out after the node's return, and so on.
 #[test]
 fn a_node_that_starts_by_itself_after_a_late_power_off_gets_no_second_order() {
     Script::nodes(3).leased().vip_on(1).fencing(LATE).run(|s| {
@@ -171,7 +172,7 @@ fn a_home_without_its_line_needs_no_fencing_of_a_node_that_may_hold_nothing() {
     });
 }
 
-/// Node 1 and its device are behind the line of the others.
+/// A break of the other nodes' line cuts them off from both node 1 and its fencing device.
 #[test]
 fn a_node_that_returns_with_the_line_to_its_device_is_not_powered_off() {
     for profile in [Profile::Lan, Profile::Wan] {
@@ -188,7 +189,7 @@ fn a_node_that_returns_with_the_line_to_its_device_is_not_powered_off() {
     }
 }
 
-/// ARP and WireGuard try each path again at its own time.
+/// ARP and WireGuard retry each path on its own schedule.
 #[test]
 fn a_node_whose_paths_return_one_after_the_other_is_not_powered_off() {
     Script::nodes(3).leased().vip_on(1).fencing(LATE).seeds(2).run(|s| {

@@ -177,7 +177,7 @@ fn the_corosync_of_the_last_other_node_may_restart() {
     }
 }
 
-/// Node 3 knows nothing of its record.
+/// Node 3 does not know that the others have recorded it as holding nothing.
 #[test]
 fn a_node_that_was_long_dead_takes_nothing_beside_a_corosync_without_a_daemon() {
     for hidden in [secs(1), secs(3), secs(8), secs(14)] {

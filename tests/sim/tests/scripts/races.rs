@@ -143,7 +143,8 @@ fn a_reload_for_one_removal_does_not_count_for_the_next() {
     });
 }
 
-/// The VIP waits for its database. The standby ends that wait, because the database then stays where it is.
+/// The VIP waits for its database.
+/// Putting node 3 in standby ends that wait, because the database then stays where it is.
 #[test]
 fn a_node_that_goes_into_standby_does_not_start_the_vip_that_it_was_just_handed() {
     for delay in 0..12 {

@@ -46,7 +46,8 @@ fn nothing_is_taken_too_early_when_fencing_waits_only_for_nodes_that_may_return(
     summary.no_overlap().includes(|runs| runs.fenced > 0);
 }
 
-/// A node that may hold nothing is left running. The settings change beside the faults, so it may have held something.
+/// A node that may hold no resource is not fenced.
+/// The settings change while the faults go on, so the node may have held something before.
 #[test]
 fn nothing_is_taken_from_a_node_that_is_left_running() {
     const FAULTS: &[(Fault, u64)] = &[

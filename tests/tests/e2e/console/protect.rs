@@ -261,7 +261,8 @@ fn protected_services_are_changed_repaired_and_restored() {
 #[test]
 fn a_whole_server_is_protected_by_one_wizard_on_debian_13() {
     let mut scene = crate::server::Scene::new("protect-all");
-    // Without a disk to leave out, only the size has to be typed, because the lab's disks are small.
+    // With this disk unmounted, there is nothing to exclude.
+    // Only the size has to be typed, because the lab's disks are small.
     scene.server.run(0, "umount /mnt/films").unwrap();
     let mut console = Console::open(&scene.server.cluster, 0);
     console.see(&["Nœuds 3/3", "témoin"]);

@@ -292,7 +292,8 @@ impl Scene<'_> {
             "select count(pg_logical_emit_message(true, 'x', repeat('x', 1000000))) from generate_series(1, {megabytes})"
         );
         wait_until("the server's end", 5 * MAX_WAIT, || {
-            // A checkpoint frees room, and a large database has much old log to use again.
+            // The disk is filled again each time:
+            // a checkpoint frees room, and a large database has much old log to reuse.
             node.fill_disk().unwrap();
             // It fails when the disk is the primary's.
             let _ = sql(primary, import);

@@ -57,7 +57,7 @@ fn no_acknowledged_write_is_lost_and_no_two_nodes_accept_writes() {
 fn a_copy_needs_the_locales_of_the_databases(cluster: &Cluster) {
     let [primary, fit, lacking] = all_ok(cluster);
     let install = "localedef -i C -f UTF-8 xx_XX.UTF-8";
-    // Outside the archive, a running server finds it.
+    // A running server only finds a new locale if it is outside the locale archive.
     for node in [primary, fit] {
         run(node, &format!("{install} --no-archive"));
     }
@@ -109,7 +109,7 @@ fn play(debian: Debian, all: &[Round]) -> Cluster {
     let cluster = installed(debian, "pg-faults", |lab| {
         let megabytes = rounds("SFHA_DATABASE_MB", 1);
         let rows = megabytes * 900;
-        // Its first vacuum would write all of it to the log again.
+        // Autovacuum is off, because the first vacuum would write the whole table to the log again.
         let ballast = format!(
             "create table ballast with (autovacuum_enabled = off) as select repeat('x', 1000) from generate_series(1, {rows})"
         );

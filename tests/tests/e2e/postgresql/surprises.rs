@@ -126,7 +126,7 @@ fn a_second_instance_subscribes_to_the_first_and_a_node_leaves_and_joins() {
     assert_eq!(books(second, "select count(*) > 0 from writes"), "t\n");
 }
 
-/// Its processes hang in their writes, and cannot end.
+/// The primary's processes hang in their writes, and cannot end.
 #[test]
 fn a_primary_leaves_a_stalled_disk_and_returns_later() {
     let disk = "/var/lib/postgresql";
@@ -151,7 +151,7 @@ fn a_primary_leaves_a_stalled_disk_and_returns_later() {
     run(first, "sfha failover db --to node1");
     writer.wait_written().unwrap();
 
-    // This time, its stop begins before anything has noticed the disk.
+    // This time, the primary begins to stop before anything has noticed the stalled disk.
     all_ok(cluster);
     let stall = Stall::begin(first, disk).unwrap();
     let moved = first.exec_within(3 * MAX_WAIT, &["sfha", "failover", "db", "--to", "node2"]).unwrap();

@@ -64,7 +64,7 @@ impl Scene {
     }
 }
 
-/// An eighth project, which needs things of its host.
+/// A script that sets up an eighth project, which needs a device and files of its host.
 const PICKY: &str = r#"mknod /dev/stick c 1 3; mkdir -p /etc/systemd/system/docker.service.d
     printf '[Service]\nExecStartPre=-mknod /dev/stick c 1 3\n' >/etc/systemd/system/docker.service.d/stick.conf
     mkdir /etc/picky; cd /etc/picky; touch licence key index.html; sync -f /
@@ -73,7 +73,7 @@ const PICKY: &str = r#"mknod /dev/stick c 1 3; mkdir -p /etc/systemd/system/dock
         volumes: ["/etc/picky:/host:ro"], command: [sh, -c, "cat /host/licence && httpd -f -h /host"],
         healthcheck: {test: cat /host/key, interval: 2s}}}' >compose.yaml; docker-compose up --detach"#;
 
-/// What breaks the standby, what mends it, and what the report says.
+/// For each fault: the command that breaks the other server, the command that mends it, and what the report says.
 const FAULTS: [(&str, &str, &str); 5] = [
     ("systemd-run --unit squatter busybox httpd -f -p 443", "systemctl stop squatter", "in use"),
     ("rm /dev/stick", "mknod /dev/stick c 1 3", "/dev/stick"),
