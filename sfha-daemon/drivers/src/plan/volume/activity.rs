@@ -3,10 +3,11 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-/// A disk has stalled if a read or a write has waited for this long, and none of its kind has ended.
+/// A disk has stalled if a read or a write has waited this long while no request of the same kind has completed.
 const STALL_TIME: Duration = Duration::from_secs(15);
 
-/// Through the host's cache, one request may have to flush gigabytes. This applies if the host's own writes cannot be counted.
+/// The limit for a stall if the host's own writes cannot be counted. One request that goes through the host's cache may
+/// have to flush gigabytes.
 const BLIND_STALL_TIME: Duration = Duration::from_secs(120);
 
 /// A longer gap between two samples means that this process has stood still, perhaps with its whole machine.
@@ -14,7 +15,7 @@ const MAX_STEP: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Counters {
-    /// The reads and the writes that have ended.
+    /// The numbers of completed reads and of completed writes.
     pub ended: [u64; 2],
     pub waiting: [u64; 2],
     pub written_bytes: u64,
@@ -25,11 +26,11 @@ pub struct Counters {
 #[derive(Debug, Clone, Default)]
 pub struct Activity {
     last: Option<(Counters, Instant)>,
-    /// This process waits for a sync. Older kernels do not count its flush as waiting.
+    /// This process is waiting for a sync. Older kernels do not count the flush of a sync as a waiting request.
     pub is_syncing: bool,
-    /// For reads, writes and that sync.
+    /// How long reads, writes and the sync have each waited without progress.
     waited: [Duration; 3],
-    /// The written bytes at the start of each of the last minutes.
+    /// The counter of written bytes, sampled once a minute over the last hour.
     written: VecDeque<(u64, Instant)>,
 }
 
@@ -48,7 +49,8 @@ impl Activity {
         }
     }
 
-    /// The bytes of a day that is like the median minute of the last hour. A first copy or an upload does not count.
+    /// Estimates the bytes written per day from the median minute of the last hour. The median ignores a burst, such as
+    /// a first copy or an upload.
     pub fn wear(&self) -> Option<u64> {
         let minutes = self.written.iter().zip(self.written.iter().skip(1));
         let mut rates = Vec::from_iter(
@@ -64,7 +66,8 @@ impl Activity {
     }
 }
 
-/// The interval that would bring the wear down to 20 GB a day, if it is above 50 and snapshots can be the cause.
+/// Returns the snapshot interval that would bring the wear down to 20 GB a day, but at most 30 s. Returns `None` unless
+/// the wear is above 50 GB a day and that interval is longer than the current one.
 pub fn advised_interval_ms(wear: u64, interval_ms: u64) -> Option<u64> {
     let advised = (interval_ms * wear.div_ceil(20 << 30)).next_multiple_of(1000).min(30_000);
     (wear > 50 << 30 && advised > interval_ms).then_some(advised)

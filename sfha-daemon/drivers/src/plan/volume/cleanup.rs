@@ -1,4 +1,4 @@
-//! Changes the state of a volume, and deletes what is then no longer needed.
+//! Changes the state of a volume, and deletes what the new state does not need.
 
 use anyhow::Result;
 use sfha_proto::volume::{Deletion, DeletionReason};
@@ -7,10 +7,10 @@ use super::disk::{Disk, Extra, OPEN_FILES, Step, Subvolume};
 use super::state::{Live, Snapshot, State};
 use crate::plan::Reason;
 
-/// From this use on, a volume gives up snapshots for room.
+/// A volume that is at least this full gives up snapshots to make room.
 pub const TIGHT_PERCENT: u64 = 90;
 
-/// Gives up one snapshot, if the volume needs the room. Returns whether it has. See [`State::heaviest`] for the weights.
+/// Gives up one snapshot if the volume needs room, and returns whether it did. See [`State::heaviest`] for the weights.
 pub fn make_room(disk: &impl Disk, weights: &[(Snapshot, u64)]) -> Result<bool> {
     let (usage, held) = (disk.usage()?, disk.memory().held());
     let is_tight = std::mem::take(&mut disk.memory().lacks_room) || usage.percent >= TIGHT_PERCENT;
@@ -25,7 +25,7 @@ pub fn make_room(disk: &impl Disk, weights: &[(Snapshot, u64)]) -> Result<bool> 
     disk.apply(Step::Reclaim).map(|()| true)
 }
 
-/// Changes the state on disk, and only then deletes the snapshots that it no longer names.
+/// Saves a change of the state, and only then deletes the snapshots that the new state does not list.
 pub fn save(disk: &impl Disk, change: impl FnOnce(&mut State)) -> Result<()> {
     let (before, mut state) = (disk.recorded(), disk.recorded());
     change(&mut state);
@@ -49,12 +49,12 @@ pub fn save(disk: &impl Disk, change: impl FnOnce(&mut State)) -> Result<()> {
     sweep(disk)
 }
 
-/// Deletes what the state does not name, such as half a snapshot.
+/// Deletes the snapshots that are neither in the state nor in use, such as a half-received one.
 pub fn sweep(disk: &impl Disk) -> Result<()> {
     let (state, held) = (disk.recorded(), disk.memory().held());
     let needed = Vec::from_iter(state.snapshots.iter().copied().chain(held).map(Subvolume::from));
     for snapshot in disk.snapshots()?.iter().filter(|it| !needed.contains(it)) {
-        // The next sweep tries again.
+        // If the deletion fails, the next sweep tries again.
         let _ = disk.apply(Step::Delete(snapshot, Reason::Unrecorded));
     }
     Ok(())
@@ -66,7 +66,7 @@ pub fn keep(disk: &impl Disk, snapshot: Snapshot) -> Result<()> {
     if disk.has(to, "/")? { Ok(()) } else { disk.apply(Step::Snapshot { from: &snapshot.into(), to }) }
 }
 
-/// The kept subvolume that an operator has named.
+/// Finds the kept subvolume with that name.
 pub fn find_kept(disk: &impl Disk, name: &str) -> Option<Subvolume> {
     disk.kept_names().into_iter().find(|it| it == name).map(Subvolume::Kept)
 }
@@ -77,7 +77,7 @@ pub fn forget(disk: &impl Disk, name: &str) -> Result<()> {
     disk.apply(Step::Reclaim)?;
     let deletion =
         Deletion { at: disk.unix_time(), reason: DeletionReason::Forgotten, snapshot: name.to_owned() };
-    // The snapshot is gone, even if a full volume has no room for the note yet.
+    // A full volume may have no room for the note yet. The snapshot is gone anyway, so that is not an error.
     let _ = save(disk, |state| state.note(deletion));
     Ok(())
 }
@@ -92,7 +92,8 @@ pub fn mount_folders(disk: &impl Disk) -> Result<()> {
     discard_unused_live(disk)
 }
 
-/// Deletes `live`, or keeps it if it has files or writes that no snapshot has.
+/// Deletes `live` if the state calls it unused. If it may have files or writes that no snapshot has, it
+/// is kept instead.
 pub fn discard_unused_live(disk: &impl Disk) -> Result<()> {
     let (state, live) = (disk.recorded(), &Subvolume::Live);
     if state.live != Live::Unused || !disk.has(live, "/")? {

@@ -1,5 +1,5 @@
-//! What a copy does with the offers of its primary. It only gives up what it has in a rebuild, which the core orders once the
-//! copy has left the record.
+//! What a copy does with the offers of its primary. A copy only gives up its data in a rebuild, which the core orders
+//! once the copy has left the record.
 
 use std::net::IpAddr;
 
@@ -14,7 +14,7 @@ use super::retention::pins;
 use super::state::{Live, Snapshot, State};
 use super::stream::Offer;
 
-/// `Done` if the copy can take the offer as it is.
+/// Decides whether the copy can take the offer without a rebuild, and returns `Done` if so.
 pub fn judge(state: &State, offer: &Offer) -> Answer {
     match state.newest() {
         Some(_) if state.lineage.data_id != offer.lineage.data_id => Answer::Foreign,
@@ -33,14 +33,16 @@ pub enum Rebuild {
     Receive,
 }
 
-/// Whether the image may be put away for one with a better layout: it is empty, or an operator has asked to rebuild a sound copy.
+/// Whether the image file may be replaced by one with a better layout. The volume must be empty, or be a sound copy
+/// that an operator has asked to rebuild.
 pub fn may_start_over(disk: &impl Disk, offer: &Offer, replace: bool) -> bool {
     let state = disk.recorded();
     let is_idle = disk.kept_names().is_empty() && state.originals.is_empty() && state.live == Live::Unused;
     is_idle && (state.newest().is_none() || (replace && judge(&state, offer) == Answer::Done))
 }
 
-/// Keeps what the primary lacks. `replace`: an operator has asked for the rebuild, or has agreed that other data is replaced.
+/// Decides how a rebuild goes on, and first keeps any data that the primary lacks. `replace` means that an operator has
+/// asked for the rebuild, or has agreed that other data is replaced.
 pub fn prepare_rebuild(disk: &impl Disk, offer: &Offer, replace: bool) -> Result<Rebuild> {
     let state = disk.recorded();
     match judge(&state, offer) {
@@ -50,7 +52,8 @@ pub fn prepare_rebuild(disk: &impl Disk, offer: &Offer, replace: bool) -> Result
     if offer.snapshot.is_none() {
         return Ok(Rebuild::AskAgain);
     }
-    // The folders may still show an earlier copy of that snapshot, which has its name.
+    // The folders may still show an earlier copy of the offered snapshot, which occupies the name that
+    // the new one needs.
     if disk.memory().shown.map(|(snapshot, _)| snapshot) == offer.snapshot {
         mount_folders(disk)?;
     }
@@ -68,7 +71,7 @@ pub fn prepare_rebuild(disk: &impl Disk, offer: &Offer, replace: bool) -> Result
     Ok(Rebuild::Receive)
 }
 
-/// The primary has all of it, or it is kept.
+/// Deletes the old copy to make room for a full one. Called when the primary has all its data, or that data is kept.
 fn drop_old_copy(disk: &impl Disk) -> Result<()> {
     disk.apply(Step::Unmount)?;
     disk.memory().shown = None;
@@ -80,13 +83,13 @@ fn drop_old_copy(disk: &impl Disk) -> Result<()> {
     disk.apply(Step::Reclaim)
 }
 
-/// The snapshot of that offer has arrived.
+/// Records the offered snapshot as the newest. Called when its stream has arrived.
 pub fn accept(disk: &impl Disk, offer: Offer, primary: IpAddr) -> Result<()> {
     // `btrfs receive` ends before the files are on disk.
     disk.apply(Step::Sync)?;
     save(disk, |state| {
         match offer.parent {
-            // What came after the parent is not in the lineage, or came before the new snapshot.
+            // Drop the snapshots after the parent that are not in the lineage. The others precede the new snapshot.
             Some(parent) => {
                 state.snapshots.retain(|it| it.number <= parent.number || offer.lineage.includes(it))
             }
@@ -99,14 +102,14 @@ pub fn accept(disk: &impl Disk, offer: Offer, primary: IpAddr) -> Result<()> {
     })
 }
 
-/// A stream has failed.
+/// Deletes what a failed stream has left behind, and notes whether the stream lacked room.
 pub fn abandon(disk: &impl Disk, problem: &DriverProblem) -> Result<()> {
     disk.memory().lacks_room = *problem == VolumeFull;
     sweep(disk)?;
     disk.apply(Step::Reclaim)
 }
 
-/// The next rebuild takes a full copy. The old one stays until that has arrived.
+/// Marks the copy as damaged, so that the next rebuild takes a full copy. The old data stays until that has arrived.
 pub fn give_up_parents(disk: &impl Disk) -> Result<()> {
     save(disk, |state| state.damaged = state.newest().map(|it| it.label()))
 }

@@ -1,4 +1,4 @@
-//! All that the planner can ask of a volume, and do to it.
+//! The facts that the planner can ask of a volume, and the steps that it can order.
 
 use std::sync::MutexGuard;
 use std::time::Instant;
@@ -11,12 +11,12 @@ use crate::plan::Reason;
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Subvolume {
-    /// The application writes to it.
+    /// The subvolume that the application writes to.
     Live,
-    /// Folders on their way into the volume. If that has files already, this is a folder in `live`.
+    /// Holds folders on their way into the volume. If the volume already has files, this is a plain folder in `live`.
     Import,
     Snapshot(String),
-    /// Only an operator deletes it.
+    /// Kept data, which only an operator deletes.
     Kept(String),
 }
 
@@ -26,23 +26,23 @@ impl From<Snapshot> for Subvolume {
     }
 }
 
-/// Ends the name under which `live` is kept for its [`Extra::OpenFiles`].
+/// The suffix of the name under which `live` is kept because of [`Extra::OpenFiles`].
 pub const OPEN_FILES: &str = "-open-files";
 
-/// What no snapshot of `live` can have.
+/// What `live` can hold that no snapshot of it captures.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Extra {
     Subvolumes,
-    /// btrfs accepts writes to them even once `live` is read-only.
+    /// Files that are open for writing. btrfs accepts writes to them even once `live` is read-only.
     OpenFiles,
 }
 
 #[derive(Debug)]
 pub enum Step<'a> {
-    /// Replaces `state.json`, durably. It syncs nothing else.
+    /// Replaces `state.json` durably, without syncing anything else.
     Record(&'a State),
     Sync,
-    /// Also syncs. Only `live` is created writable.
+    /// Takes a snapshot, which also syncs. The result is read-only unless `to` is `live`.
     Snapshot {
         from: &'a Subvolume,
         to: &'a Subvolume,
@@ -55,19 +55,19 @@ pub enum Step<'a> {
     /// Syncs, and has the room of deleted subvolumes freed.
     Reclaim,
     SetLiveWritable(bool),
-    /// Gives `live` a folder, whole or not at all.
+    /// Gives `live` a folder of `from`, either whole or not at all.
     CopyFolder {
         from: &'a Subvolume,
         folder: &'a str,
     },
-    /// Notes in `live` with which Compose files that generation starts.
+    /// Notes in `live` the Compose files with which that generation starts.
     NoteProject(u64),
-    /// Puts those files back.
+    /// Puts back the Compose files that were noted for that generation.
     RestoreProject(u64),
-    /// Mounts the folders that it has at their usual paths.
+    /// Mounts the folders of the subvolume at their usual paths.
     Mount(&'a Subvolume),
     Unmount,
-    /// Takes the room for snapshots from the application.
+    /// Reserves room for snapshots, so that the application cannot use it up.
     FillReserve,
     ReleaseReserve,
 }
@@ -77,7 +77,8 @@ pub struct Usage {
     pub free_bytes: u64,
 }
 
-/// A btrfs, or its model. Nothing else changes its subvolumes meanwhile, except the application and an incoming stream.
+/// The btrfs of a volume, or a model of it. Besides the planner, only the application and an incoming stream change
+/// its subvolumes.
 pub trait Disk {
     fn apply(&self, step: Step<'_>) -> Result<()>;
 
@@ -86,14 +87,14 @@ pub trait Disk {
     fn unix_time(&self) -> i64;
     fn random(&self) -> Result<u64>;
 
-    /// What `state.json` has.
+    /// Reads `state.json` from the disk.
     fn read_state(&self) -> Result<State>;
     fn usage(&self) -> Result<Usage>;
-    /// With `folder` = `/`: whether the subvolume exists.
+    /// Whether the subvolume has that folder. For the folder `/`, this tells whether the subvolume exists.
     fn has(&self, subvolume: &Subvolume, folder: &str) -> Result<bool>;
-    /// All that are on disk, complete or not.
+    /// Lists all snapshots on the disk, complete or not.
     fn snapshots(&self) -> Result<Vec<Subvolume>>;
-    /// As of the last sync.
+    /// Returns the version of a subvolume as of the last sync.
     fn version(&self, subvolume: &Subvolume) -> Result<Version>;
     fn have_same_files(&self, one: &Subvolume, other: &Subvolume) -> Result<bool>;
     fn extra_in_live(&self) -> Result<Option<Extra>>;

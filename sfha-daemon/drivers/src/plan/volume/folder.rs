@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Content {
-    /// Nothing has that name.
+    /// Nothing exists at the path.
     Absent,
     /// A folder without entries, or a file without bytes.
     Empty,
@@ -16,7 +16,8 @@ pub enum Content {
     Volume,
 }
 
-/// An absent folder is not an empty one, unless Docker would have created it at the project's first start.
+/// Whether a folder with that content may be imported. An absent folder does not count as an empty one, except in a new
+/// project, where Docker would have created it at the first start.
 pub fn may_import(content: Content, is_new_project: bool) -> bool {
     match content {
         Content::Absent => is_new_project,
@@ -25,43 +26,44 @@ pub fn may_import(content: Content, is_new_project: bool) -> bool {
     }
 }
 
-/// A primary that an operator has chosen, and that has no copy, starts from its own folders: a backup was unpacked there.
-/// Returns the index of a folder that shows that this has not happened.
+/// Returns the index of the first folder that shows that no backup was unpacked on this node. A primary that an
+/// operator has chosen, and that has no copy, starts from such a backup in its own folders.
 #[must_use]
 pub fn first_unrestored(contents: &[Content]) -> Option<usize> {
     contents.iter().position(|it| !may_import(*it, false) || !contents.contains(&Content::Files))
 }
 
-/// Whether an original may only be given up once the programs in it have left, because no lock would keep them from writing.
+/// Whether sfha has to wait for the programs in an original to leave, because no lock would keep them from writing.
 pub fn must_be_left(has_visitors: bool, is_lockable: impl FnOnce() -> bool) -> bool {
     has_visitors && !is_lockable()
 }
 
-/// Whether an earlier attempt of a removal has made it a plain folder, which may have been written to since. `copy` is the
-/// inode that the attempt was about to put there. A mount may have the same number.
+/// Whether an earlier attempt at a removal has already put a plain folder in place, which may have been written to
+/// since. `copy` is the inode that the attempt was about to put there. A mount may have the same inode number.
 pub fn is_released(copy: u64, inode: u64, content: Content) -> bool {
     inode == copy && content != Content::Volume
 }
 
-/// Whether a project must not start with a folder outside its volume, because the `last` host that ran it has the files.
+/// Whether the files of a folder outside the volume are on the `last` host that ran the project, and not on `this` one.
+/// The project must not start here then.
 pub fn is_data_elsewhere(last: &str, this: &str, has_nothing: impl FnOnce() -> bool) -> bool {
     last != this && has_nothing()
 }
 
-/// What is found where a mount was to take the place of a folder.
+/// What is found after an import has begun to replace a folder with a mount.
 #[derive(Debug, Clone, Copy)]
 pub struct Replacement {
     pub folder: Content,
-    /// At the name that the original was to get.
+    /// What is at the name under which the original was to be kept.
     pub aside: Content,
-    /// Programs were in the original, so it may be locked. If it is empty, it then looks like a placeholder.
+    /// Programs were in the original, so it may be locked. An empty original that is locked looks like a placeholder.
     pub had_visitors: bool,
     pub is_in_volume: bool,
 }
 
 #[derive(Debug, PartialEq, Eq)]
 pub enum Recovery {
-    /// The original has never moved, and the placeholder still has its new name.
+    /// The original has never moved, and the placeholder still has the name that was meant for the original.
     RemovePlaceholder,
     LeaveAside,
     PutBack,

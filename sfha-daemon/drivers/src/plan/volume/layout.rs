@@ -1,18 +1,18 @@
 //! How btrfs divides a volume between data and metadata.
 //!
-//! A small volume mixes them, so that any free room serves both. A large one keeps them in separate chunks, which writes far less.
-//! Its chunks for data can then take all the room and stay half empty, while metadata has none. To repack them needs room, too,
-//! so a part of the image is held back from the file system.
+//! A small volume mixes them, so that any free room serves both. A large one keeps them in separate chunks, which
+//! causes far fewer writes. The data chunks can then take all the room while they are half empty, and leave none for
+//! metadata. Repacking them needs room too, so a part of the image file is held back from the file system.
 
 /// From this size on, a new volume has separate chunks.
 pub const LARGE_BYTES: u64 = 1 << 30;
 
 pub const HELD_BACK_BYTES: u64 = 512 << 20;
 
-/// With less than this, room counts as used up.
+/// Room counts as used up when less than this is left.
 const LOW_BYTES: u64 = 128 << 20;
 
-/// No chunk is larger than a tenth of its file system.
+/// The usual size of a metadata chunk. No chunk is larger than a tenth of its file system.
 const METADATA_CHUNK_BYTES: u64 = 256 << 20;
 
 #[derive(Debug, Clone, Copy, Default)]
@@ -23,9 +23,9 @@ pub struct Chunks {
 
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Allocation {
-    /// Without what is held back.
+    /// The size of the volume, without the part that is held back.
     pub size: u64,
-    /// The file system has so much of what is held back.
+    /// How many of the held-back bytes are lent to the file system.
     pub lent: u64,
     pub data: Chunks,
     pub metadata: Chunks,
@@ -33,7 +33,7 @@ pub struct Allocation {
 
 #[derive(Debug, PartialEq, Eq)]
 pub enum Repair {
-    /// Merge some chunks whose use is below that percentage.
+    /// Merge some of the data chunks whose use is below that percentage.
     RepackData(u64),
     RepackMetadata(u64),
     TakeBack,
@@ -58,7 +58,8 @@ impl Allocation {
         self.data.total + self.metadata.total < before.data.total + before.metadata.total
     }
 
-    /// A repacking that was `futile` is only repeated once the use has changed, because it would wear the disk.
+    /// Chooses the next repair, if any is needed. After a `futile` repacking, the next one waits until the use has
+    /// changed, because repeating it would wear the disk.
     pub fn repair(&self, futile: Option<&Self>) -> Option<Repair> {
         let used = |it: &Self| it.data.used + it.metadata.used;
         let is_short = |chunks: Chunks| self.lent > 0 || chunks.free() < LOW_BYTES;

@@ -1,4 +1,4 @@
-//! What the process of a volume knows. A restart loses all of it but the state.
+//! What the process of a volume keeps in memory. A restart loses everything except the state.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -11,19 +11,20 @@ use sfha_proto::replication::DriverProblem;
 use super::activity::Activity;
 use super::state::{Snapshot, State};
 
-/// Each order of the daemon carries them.
+/// The settings of a volume. The daemon sends them with each order.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Settings {
-    /// As the operator has configured it.
+    /// The volume as the operator has configured it.
     pub volume: Volume,
-    /// The first folder is that of a Compose project, and the owners of files are no users of the host.
+    /// The service is a Compose project: the first folder is the project's, and the owners of files are not
+    /// users of the host.
     pub is_project: bool,
-    /// Of the service. An older daemon leaves it out.
+    /// The unit of the service. An older daemon leaves it out.
     #[serde(default)]
     pub unit: String,
 }
 
-/// What a volume does by itself.
+/// A task that a volume does by itself.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Chore {
     Snapshots,
@@ -37,11 +38,11 @@ pub enum Chore {
 
 #[derive(Clone)]
 pub struct Memory {
-    /// As it is on disk.
+    /// The state as it is on disk.
     pub state: State,
     pub settings: Settings,
     pub era: u32,
-    /// When `live` was last known to have no more than the newest snapshot.
+    /// When `live` was last known to have no changes since the newest snapshot.
     pub looked: Instant,
     /// The next snapshot is taken even if nothing seems to have changed. After a power cut, btrfs replays synced writes
     /// without counting them as a change.
@@ -49,20 +50,20 @@ pub struct Memory {
     /// When the application was first known to have started.
     pub active_since: Option<Instant>,
     pub fed: BTreeMap<IpAddr, Fed>,
-    /// What is mounted on the folders of a copy, and since when.
+    /// The snapshot that is mounted on the folders of a replica, and since when.
     pub shown: Option<(Snapshot, Instant)>,
-    /// Containers that were started before these times have an older mount of these folders.
+    /// When each folder was mounted again. A container that was started earlier still has the previous mount.
     pub remounted: BTreeMap<String, jiff::Timestamp>,
-    /// Why the last attempt at each has failed.
+    /// The error of each chore whose last attempt has failed.
     pub troubles: BTreeMap<Chore, DriverProblem>,
     pub activity: Activity,
-    /// The last snapshot that this primary could not send. A copy gets the newest in its place.
+    /// The last snapshot that this primary could not send. Copies are offered the newest one instead.
     pub unsendable: Option<Snapshot>,
-    /// Snapshots that btrfs could not compare with a newer one. They serve as no parent.
+    /// Snapshots that btrfs could not compare with a newer one. They are not offered as parents.
     pub bad_parents: Vec<Snapshot>,
-    /// When this copy has last failed to apply a stream.
+    /// When this copy last failed to apply a stream.
     pub rejected: Option<Instant>,
-    /// The last stream has not fitted into this copy.
+    /// This copy had no room for the last stream.
     pub lacks_room: bool,
     /// Snapshots that are being sent, received or read.
     pub in_use: Vec<Snapshot>,
@@ -97,12 +98,12 @@ impl Memory {
     }
 }
 
-/// A copy that has followed this node.
+/// What the primary knows about a copy that has followed it.
 #[derive(Clone)]
 pub struct Fed {
     pub pins: BTreeSet<u64>,
     pub max_size: Option<u64>,
     pub newest: Option<Snapshot>,
-    /// When it last got anything; `None` without a connection.
+    /// When the copy was last sent anything; `None` while it is not connected.
     pub active: Option<Instant>,
 }

@@ -12,24 +12,25 @@ use super::retention::pins;
 use super::state::{Lineage, Live, Parents, Snapshot, State, Version};
 use super::stream::{Offer, Want};
 
-/// Whether this node's own folders become those of a volume that lacks them. An older daemon does not tell if it `is_primary`.
+/// Whether this node may import its own folders into a volume that lacks them. `is_primary` is `None` if the daemon is
+/// too old to tell.
 pub fn may_add_folders(state: &State, is_primary: Option<bool>) -> bool {
     state.newest().is_some() && is_primary.unwrap_or(state.live != Live::Unused)
 }
 
-/// Fails unless the copy may report a position; without one, it is not promoted. A primary that `is_restarting` keeps its
-/// position, and so its service, while it imports the folders that it is `lacking`.
+/// Fails if the copy must not report a position because it is `lacking` folders. A copy without a position is not
+/// promoted. A primary that `is_restarting` keeps its position, and so its service, while it imports those folders.
 pub fn check_promotable(state: &State, is_restarting: bool, lacking: &[String]) -> Result<()> {
     let folder = lacking.first().filter(|_| state.live != Live::Open && !is_restarting);
     folder.map_or(Ok(()), |it| Err(anyhow!(LacksFolder.about(it))))
 }
 
-/// Makes a place for [`Subvolume::Import`].
+/// Prepares the volume to receive [`Subvolume::Import`].
 pub fn begin_import(disk: &impl Disk) -> Result<()> {
     if disk.recorded().newest().is_some() { open_live(disk) } else { discard_unused_live(disk) }
 }
 
-/// Takes a snapshot that has the folders of [`Subvolume::Import`].
+/// Moves the folders of [`Subvolume::Import`] into `live`, and takes a snapshot that has them.
 pub fn adopt_import(disk: &impl Disk) -> Result<()> {
     if disk.recorded().newest().is_some() {
         complete_from(disk, &Subvolume::Import)?;
@@ -61,7 +62,8 @@ fn open_live(disk: &impl Disk) -> Result<()> {
     disk.apply(Step::SetLiveWritable(true))
 }
 
-/// The new `live` counts as unused until a snapshot of it is recorded.
+/// Creates a new `live` from a subvolume, and begins an era. `live` counts as unused until a snapshot of
+/// it is recorded.
 fn begin_from(disk: &impl Disk, from: &Subvolume) -> Result<()> {
     discard_unused_live(disk)?;
     disk.apply(Step::Snapshot { from, to: &Subvolume::Live })?;
@@ -71,7 +73,8 @@ fn begin_from(disk: &impl Disk, from: &Subvolume) -> Result<()> {
     Ok(())
 }
 
-/// `describe` adds the owners and parents that the folders have on this host.
+/// Makes this copy the primary: opens `live`, takes a snapshot and mounts the folders. `describe` adds to the lineage
+/// the owners and parent folders that the folders have on this host.
 pub fn lead(disk: &impl Disk, generation: u64, describe: impl FnOnce(&mut Lineage)) -> Result<()> {
     let state = disk.recorded();
     let (newest, current) = state.newest().zip(state.current()).context(Incomplete)?;
@@ -91,7 +94,7 @@ pub fn lead(disk: &impl Disk, generation: u64, describe: impl FnOnce(&mut Lineag
     mount_folders(disk)
 }
 
-/// The copies learn of a change with the next snapshot.
+/// Records the rights of parent folders. The copies learn of a change with the next snapshot.
 pub fn note_parents(disk: &impl Disk, parents: Parents) -> Result<()> {
     let noted = disk.recorded().lineage.parents;
     if parents.iter().any(|(path, rights)| noted.get(path) != Some(rights)) {
@@ -127,7 +130,7 @@ pub fn allow_edits(disk: &impl Disk) -> Result<()> {
     mount_folders(disk)
 }
 
-/// Ends the writes to `live`. The newest snapshot then has all of them.
+/// Makes `live` read-only, and makes sure that the newest snapshot has all its writes.
 pub fn seal(disk: &impl Disk) -> Result<()> {
     match disk.recorded().live {
         Live::Unused | Live::Sealed => Ok(()),
@@ -172,7 +175,7 @@ fn take(disk: &impl Disk, snapshot: Snapshot, change: impl FnOnce(&mut State)) -
     })
 }
 
-/// Pins a snapshot for a restore. The stop before the restore could otherwise push it out.
+/// Pins a snapshot for a restore. Otherwise the stop before the restore could make the retention delete it.
 pub fn choose(disk: &impl Disk, name: &str) -> Result<Subvolume> {
     let Some(snapshot) = disk.recorded().snapshots.into_iter().find(|it| it.label() == name) else {
         return find_kept(disk, name).context(Expired);
@@ -181,7 +184,7 @@ pub fn choose(disk: &impl Disk, name: &str) -> Result<Subvolume> {
     Ok(snapshot.into())
 }
 
-/// Keeps the present, and makes earlier files the newest. For the copies, this is one more snapshot.
+/// Keeps the current files, and makes those of the named snapshot the newest. To the copies, this is one more snapshot.
 pub fn restore(disk: &impl Disk, name: &str) -> Result<()> {
     ensure!(disk.recorded().live != Live::Open, "the application runs");
     let source = choose(disk, name)?;
@@ -201,7 +204,7 @@ pub fn restore(disk: &impl Disk, name: &str) -> Result<()> {
     allow_edits(disk)
 }
 
-/// What a copy gets next. The caller holds the snapshot and its parent while it sends the stream.
+/// Chooses the snapshot that a copy gets next. The caller holds that snapshot and its parent while it sends the stream.
 pub fn offer(disk: &impl Disk, copy: IpAddr, mut want: Want, bytes: u64, size: u64) -> Result<Offer> {
     let state = disk.recorded();
     ensure!(state.live != Live::Unused, NotConnected);

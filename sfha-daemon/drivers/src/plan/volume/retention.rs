@@ -6,26 +6,28 @@ use sfha_proto::volume::{Deletion, DeletionReason};
 
 use super::state::{Snapshot, State};
 
-/// A node that was away for longer may need a full copy.
+/// How long snapshots stay for an absent node. A node that was away for longer may need a full copy.
 const PIN_SECONDS: i64 = 7 * 86_400;
 
-/// A snapshot that an operator has chosen outlasts the question and the longest stop of the application.
+/// How long a snapshot stays once an operator has chosen it. This outlasts the confirmation and the longest stop of
+/// the application.
 const CHOICE_SECONDS: i64 = 1800;
 
-/// Of each of the last three such periods with a change, the last snapshot stays.
+/// Lengths of periods, in seconds. For each length, the final snapshots of the last three periods with a change stay.
 const PERIODS: [i64; 4] = [60, 900, 3600, 86_400];
 
-/// For each, the last three stops after a run of at least so many seconds stay. A version that keeps failing must not push
-/// out the last good one.
+/// Lengths of runs, in seconds. For each length, the snapshots of the last three stops after a run at least that long
+/// stay, so that a version which keeps failing does not push out the last good one.
 const RUNS: [u32; 3] = [1, 20, 300];
 
-/// The daemon reads them every few seconds.
+/// How many deletions the state remembers. The daemon reads them every few seconds.
 const MAX_DELETIONS: usize = 4;
 
-/// A volume that stays almost full gives up a snapshot each minute.
+/// Deletions for lack of room are noted at most once in this time, because a volume that stays almost full gives up a
+/// snapshot each minute.
 const NO_ROOM_QUIET_SECONDS: i64 = 86_400;
 
-/// A snapshot that holds less is never given up for room.
+/// A snapshot that holds fewer bytes than this is never given up for room.
 const MIN_WEIGHT: u64 = 1 << 20;
 
 impl State {
@@ -42,7 +44,8 @@ impl State {
         self.snapshots.iter().filter(|it| chosen.contains(it) || self.is_chosen(it)).copied().collect()
     }
 
-    /// The last snapshot of each recent run that has not ended with a stop, the newest first. The next one may have torn files.
+    /// The last snapshot of each recent run that ended without a stop, the newest first. The snapshot that follows such
+    /// a run may have half-written files.
     pub fn before_crashes(&self) -> impl Iterator<Item = &Snapshot> {
         self.snapshots
             .iter()
@@ -59,7 +62,8 @@ impl State {
         self.chosen.contains_key(&snapshot.label())
     }
 
-    /// Has `drop` take snapshots out of the state, and notes it if an operator could miss one.
+    /// Lets `drop` remove snapshots from the state, and notes the deletion if an operator could have
+    /// restored one of them.
     pub fn give_up(&mut self, reason: DeletionReason, now: i64, drop: impl FnOnce(&mut Self)) {
         let listed = self.history();
         drop(self);
@@ -83,7 +87,7 @@ impl State {
         self.snapshots = old.iter().filter(stays).chain(last).copied().collect();
     }
 
-    /// Without it, a node may need a full copy.
+    /// Whether some node may need this snapshot as a parent, to avoid a full copy.
     fn is_base(&self, snapshot: &Snapshot) -> bool {
         pins(&self.snapshots).contains(&snapshot.number)
             || (self.is_recent(snapshot)
@@ -94,7 +98,8 @@ impl State {
         self.newest().is_some_and(|it| snapshot.time > it.time - PIN_SECONDS)
     }
 
-    /// Which snapshot an almost full volume gives up next. Each weight is the bytes that it holds and the newest one does not.
+    /// Chooses the snapshot that an almost full volume gives up next. The weight of a snapshot is the number of bytes
+    /// that it holds and the newest snapshot does not.
     pub fn heaviest(
         &self,
         weights: &[(Snapshot, u64)],
@@ -111,7 +116,7 @@ impl State {
     }
 }
 
-/// Of a node that has these snapshots: the newest, and two marks.
+/// The numbers of the snapshots to pin for a node that `has` these: its newest snapshot and its last two marks.
 pub fn pins(has: &[Snapshot]) -> BTreeSet<u64> {
     has.iter().rev().filter(|it| it.is_mark()).take(2).chain(has.last()).map(|it| it.number).collect()
 }

@@ -2,13 +2,14 @@
 
 use sfha_core::config::volume::{SIZE_RANGE, Size};
 
-/// What btrfs needs for a file besides its data.
+/// The room that btrfs needs for a file besides its data.
 pub const BYTES_PER_ENTRY: u64 = 1024;
 
-/// A fast disk takes a few seconds to fill this.
+/// A volume grows when less than this is free. A fast disk takes a few seconds to fill this much.
 const MIN_FREE_BYTES: u64 = 1 << 30;
 
-/// It grows just before the status would warn, as far as the `limit` of its smallest host allows.
+/// Returns the size that the volume should have. A volume grows just before the status would warn, as far as the
+/// `limit` of its smallest host allows.
 pub fn grown(size: u64, used: u64, free: u64, limit: u64) -> u64 {
     if free >= MIN_FREE_BYTES.max(used / 100 * 27) {
         return size;

@@ -73,7 +73,7 @@ pub struct Lineage {
 }
 
 impl Lineage {
-    /// Another era has followed this snapshot.
+    /// Whether this snapshot is the last of an era that another era has followed.
     pub fn has_ended_at(&self, snapshot: &Snapshot) -> bool {
         self.eras.iter().rev().skip(1).any(|it| *it == (snapshot.era, snapshot.number))
     }
@@ -84,11 +84,11 @@ impl Lineage {
     }
 }
 
-/// Tells whether a subvolume has been written to.
+/// The version of a subvolume. Comparing two versions shows whether it was written to in between.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Version {
     pub id: u64,
-    /// The last transaction that has changed its contents.
+    /// The last transaction that changed the contents of the subvolume.
     pub changed_in: u64,
 }
 
@@ -114,7 +114,7 @@ pub struct State {
     /// Those that are complete and on disk, the oldest first.
     pub snapshots: Vec<Snapshot>,
     pub live: Live,
-    /// What `live` was when its last snapshot was taken.
+    /// The version of `live` when its last snapshot was taken.
     #[serde(default)]
     pub snapshotted: Option<Version>,
     /// The generation of the cluster's record in which this node has last led.
@@ -125,16 +125,16 @@ pub struct State {
     pub verified_at: Option<i64>,
     /// The label of a snapshot on which nothing can be built. It takes a full copy.
     pub damaged: Option<String>,
-    /// The labels of the snapshots that an operator wants to restore, and until when no retention deletes them.
+    /// The labels of the snapshots that an operator wants to restore, each with the time until which it is protected.
     #[serde(default)]
     pub chosen: BTreeMap<String, i64>,
-    /// For the history.
+    /// The last deletions of snapshots, which the daemon reports in the history.
     #[serde(default)]
     pub deletions: Vec<Deletion>,
-    /// The folders of this node that were moved aside, until nothing is left to do about them.
+    /// The folders of this node that were moved aside. Each is listed until nothing is left to do about it.
     #[serde(default)]
     pub originals: Vec<Original>,
-    /// The IDs of other containers that were stopped for that, until they are started again.
+    /// The IDs of other containers that were stopped to replace a folder. Each is listed until it is started again.
     #[serde(default)]
     pub stopped_containers: Vec<String>,
     /// The inodes of the plain folders that a release has made.
@@ -157,17 +157,18 @@ pub struct Rights {
 pub struct Original {
     pub folder: String,
     pub kept: PathBuf,
-    /// It is locked as long as one of these is open.
+    /// The handles that programs have in the original. It stays locked as long as any of them is open.
     pub handles: Vec<Handle>,
 }
 
-/// A process has a file open for writing, or has a folder open, mounted or as its working directory.
+/// A way for a process to write without a path: a file open for writing, or a folder that the process has open, has
+/// mounted or uses as its working directory.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Handle {
     pub pid: u32,
-    /// Its link in `/proc`.
+    /// The link to the handle in `/proc`.
     pub link: PathBuf,
-    /// The device and the inode.
+    /// The device and the inode of the file or folder.
     pub target: (u64, u64),
     pub is_folder: bool,
 }

@@ -7,29 +7,31 @@ use super::state::{Lineage, Parents, Snapshot};
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct Want {
     pub has: Vec<Snapshot>,
-    /// None of them can be a parent.
+    /// The copy is damaged, so none of its snapshots can be a parent.
     pub is_damaged: bool,
-    /// The name of a snapshot of which it has the beginning.
+    /// The name of the snapshot of a full copy that has partly arrived.
     pub begun: Option<String>,
-    /// Those that the primary has not named. After a failover under an older version, only a copy may know their rights.
+    /// The rights of the parent folders that the primary has not named. After a failover under an older version, a
+    /// replica may be the only node that knows them.
     #[serde(default)]
     pub parents: Parents,
-    /// The stream may have holes, and clones from its parent. `btrfs receive` refuses holes before 5.19.
+    /// The copy accepts a stream with holes, and with clones from its parent. `btrfs receive` refuses
+    /// holes before 5.19.
     #[serde(default)]
     pub takes_compact: bool,
-    /// How large its host lets the copy grow.
+    /// The largest size to which the host of the copy lets it grow.
     pub max_size: Option<u64>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Offer {
     pub lineage: Lineage,
-    /// `None`: the copy has the newest.
+    /// The snapshot to send; `None` if the copy has the newest.
     pub snapshot: Option<Snapshot>,
     pub parent: Option<Snapshot>,
-    /// A full copy has at most about so many bytes.
+    /// A rough upper bound for the bytes of a full copy.
     pub bytes: u64,
-    /// The size of the primary's volume; 0 from an older one.
+    /// The size of the primary's volume; 0 if the primary runs an older version.
     #[serde(default)]
     pub size: u64,
 }
