@@ -5,17 +5,18 @@ pub mod tail;
 use anyhow::{Context as _, Result};
 use sfha_proto::replication::DriverProblem;
 
-/// Kept beside the data, from the start of a rebuild until the copy has followed.
+/// How far a rebuild has come. The stage is stored beside the data until the copy has followed the primary.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Stage {
-    /// The data is unusable: a rewind in place, or its deletion, was interrupted.
+    /// The data is unusable, because a rewind in place or a deletion was interrupted.
     Rewinding,
     Rewound,
     Copied,
 }
 
 impl Stage {
-    /// A new copy that was no replica for a while may have writes of its own, like any old primary.
+    /// Whether the stored stage still applies. A new copy that has stopped being a replica may have writes of its own,
+    /// like any old primary.
     pub fn holds(self, is_replica: bool) -> bool {
         is_replica || self != Self::Copied
     }
@@ -25,9 +26,9 @@ impl Stage {
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Facts {
     pub stage: Option<Stage>,
-    /// No database is left in its folder.
+    /// The data directory contains no database.
     pub is_wiped: bool,
-    /// Its data has the identity of the cluster's record.
+    /// The data has the identity that the cluster's record names.
     pub has_identity: bool,
     pub is_running: bool,
     /// An operator has asked for a rebuild, or has agreed that other data is moved aside.
@@ -38,7 +39,7 @@ pub struct Facts {
 
 #[derive(Debug, PartialEq, Eq)]
 pub enum Follow {
-    /// It follows if the primary's [`Log`] continues its own.
+    /// The copy follows if the primary's [`Log`] continues the copy's log.
     CompareLogs,
     Outdated,
     Foreign,
@@ -48,9 +49,9 @@ pub enum Follow {
 
 #[derive(Debug, PartialEq, Eq)]
 pub enum Rebuild {
-    /// If the [`Log`] does not allow that, or if it fails, the data is copied.
+    /// Rewind the data. If the [`Log`] does not allow a rewind, or the rewind fails, the primary's data is copied.
     Rewind,
-    /// The old data is kept whole, unless the log [has outrun](Log::has_outrun) it.
+    /// Copy the primary's data. The old data is kept whole, unless the log [has outrun](Log::has_outrun) it.
     Copy,
     Refuse(DriverProblem),
 }
@@ -58,28 +59,29 @@ pub enum Rebuild {
 /// Room that a rebuild leaves for the log, in bytes.
 pub const SPARE_ROOM: u64 = 256 << 20;
 
-/// What a rewind needs and has, in bytes.
+/// The room that a rewind has and needs, in bytes.
 #[derive(Debug, Clone, Copy)]
 pub struct Room {
     pub free: u64,
-    /// Zero if the file system shares blocks.
+    /// The room that a duplicate of the data takes; zero if the file system shares blocks.
     pub duplicate: u64,
     pub log: u64,
-    /// What comes from the primary.
+    /// The bytes that the rewind fetches from the primary.
     pub fetched: u64,
 }
 
 /// What a rewind keeps of the old data.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Keep {
-    /// A duplicate is rewound.
+    /// A duplicate is rewound, and the old data is kept whole.
     Whole,
-    /// The data is rewound in place. Its log has every write that the primary lacks.
+    /// The data is rewound in place, and only its log is kept. That log has every write that the primary lacks.
     Log,
 }
 
 impl Room {
-    /// `None` if no rewind fits. Kept data adds up, so a duplicate leaves the database room to grow by a quarter.
+    /// Chooses what to keep, or returns `None` if no rewind fits. Kept data adds up, so a duplicate is only made if it
+    /// leaves the database room to grow by a quarter.
     pub fn keep(self) -> Option<Keep> {
         let fits = |kept: u64| kept + self.fetched + SPARE_ROOM <= self.free;
         if fits(self.duplicate + self.duplicate / 4) {
@@ -124,14 +126,15 @@ impl Facts {
 /// The log of the primary.
 pub struct Log {
     pub timeline: u32,
-    /// The oldest position that it still has.
+    /// The oldest position that the primary still has.
     pub start: u64,
     /// The text of the timeline's history file.
     pub history: String,
 }
 
 impl Log {
-    /// Whether it descends from the timeline with that history. Comments at the end are from attempts to promote.
+    /// Whether this log descends from the timeline whose history file is `history`. Comments at the end of that file
+    /// are ignored, because they come from attempts to promote.
     pub fn descends_from(&self, history: &str) -> bool {
         let lines: Vec<&str> = history.lines().collect();
         let count = lines
@@ -141,19 +144,22 @@ impl Log {
         self.history.lines().take(count).eq(lines.into_iter().take(count))
     }
 
-    /// A rewound copy replays this log from its own last checkpoint, which is at `redo`.
+    /// Whether a copy with that `history` can be rewound. It will replay this log from its own last checkpoint,
+    /// which is at `redo`.
     pub fn can_rewind(&self, history: &str, redo: u64) -> bool {
         self.descends_from(history) && self.start <= redo
     }
 
-    /// Whether a copy is a failed attempt, which need not be kept: all of it has come from this primary since its promotion,
-    /// and the log that it needed to begin following is gone. Each further attempt would take the room of a database.
+    /// Whether a copy is a failed rebuild that need not be kept: all its data came from this primary since the
+    /// promotion, and the log that it needs to start following is gone. Keeping each attempt would take the room of a
+    /// whole database.
     pub fn has_outrun(&self, stage: Option<Stage>, history: &str, (timeline, position): (u32, u64)) -> bool {
         let is_of_this_primary = timeline == self.timeline && self.descends_from(history);
         stage == Some(Stage::Copied) && is_of_this_primary && position < self.start
     }
 
-    /// Whether a copy at that position has nothing else, and finds all that it lacks.
+    /// Whether a copy at that position can follow: it has no writes outside this log, and the primary still has all the
+    /// log that the copy lacks.
     pub fn continues(&self, timeline: u32, position: u64) -> bool {
         let fork = self.history.lines().find_map(|line| {
             let mut fields = line.split('\t');
@@ -167,7 +173,8 @@ impl Log {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Receiver {
     Absent,
-    /// It claims to stream before the primary has accepted its position, and an idle primary sends nothing.
+    /// The replica reports that it streams, but the primary may not have accepted its position. An idle primary sends
+    /// nothing that would confirm it.
     Unconfirmed,
     Confirmed,
 }
@@ -176,12 +183,14 @@ pub enum Receiver {
 pub enum Stream {
     Flows,
     Waits,
-    /// It asks for a position that the primary lacks, such as the rest of half a record, and never recovers from that.
+    /// The replica asks for a position that the primary lacks, such as the rest of half a record. A replica never
+    /// recovers from this by itself.
     PastThePrimary,
 }
 
 impl Receiver {
-    /// `positions`: the end of the replica's log and of the primary's, if both answer.
+    /// Decides whether the replica streams. `positions` returns the end of the replica's log and of the primary's, if
+    /// both servers answer.
     pub fn stream(self, positions: impl FnOnce() -> Option<(u64, u64)>) -> Stream {
         if self == Self::Confirmed {
             return Stream::Flows;
@@ -194,17 +203,19 @@ impl Receiver {
     }
 }
 
-/// The log is flushed and sent up to the end of a record, or of a page. Half a record is never replayed.
+/// Whether a flushed or received position is known to end a record. The log is flushed and sent up to the end of a
+/// record or of a page, so the end of a page may leave half a record, which is never replayed.
 pub fn is_end_of_record(position: u64) -> bool {
     !position.is_multiple_of(tail::PAGE_BYTES)
 }
 
-/// No such replica is promoted. It would take a damaged record for the end of the log, and drop the writes after it.
+/// Whether a replica has received whole records that it has not replayed. Such a replica is not promoted: it would take
+/// a damaged record for the end of the log, and drop the writes after it.
 pub fn has_unreplayed_records(received: u64, replayed: u64, is_half_a_record: impl FnOnce() -> bool) -> bool {
     replayed < received && (is_end_of_record(received) || !is_half_a_record())
 }
 
-/// A position in the log, such as `1/6B374D48`.
+/// Parses a position in the log, such as `1/6B374D48`.
 pub fn lsn(text: &str) -> Result<u64> {
     let (high, low) = text.split_once('/').context(DriverProblem::BadPosition)?;
     Ok(u64::from_str_radix(high, 16)? << 32 | u64::from_str_radix(low, 16)?)

@@ -1,4 +1,4 @@
-//! Whether a replica of Redis may follow. It takes whatever its primary has.
+//! Decides whether a Redis replica may follow. A replica that follows replaces its data with whatever its primary has.
 
 use std::fmt::{Display, Formatter};
 
@@ -10,7 +10,7 @@ pub struct History {
 }
 
 impl History {
-    /// Reads `ID:OFFSET`.
+    /// Parses `ID:OFFSET`.
     pub fn parse(text: &str) -> Option<Self> {
         let (id, offset) = text.split_once(':')?;
         Some(Self { id: id.to_owned(), offset: offset.parse().ok()? })
@@ -29,7 +29,7 @@ impl Display for History {
 /// A replica's connection to the primary of the cluster's record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Link {
-    /// It has another primary, or none.
+    /// The replica has another primary, or none.
     Elsewhere,
     Down,
     Up,
@@ -44,14 +44,14 @@ pub struct Facts<'a> {
     pub primary: &'a [History],
     /// The record cannot prove that the primary has this copy's writes, or an operator has asked for a rebuild.
     pub must_keep: bool,
-    /// A rebuild has moved its data aside, and the primary's has not arrived yet.
+    /// A rebuild has moved this copy's data aside, and the primary's data has not arrived yet.
     pub is_rebuilt: bool,
 }
 
 #[derive(Debug, PartialEq, Eq)]
 pub enum Plan {
     Follow,
-    /// It saves its keys, and a rebuild moves them aside.
+    /// The replica saves its keys, and a rebuild moves them aside before it follows.
     KeepFirst,
 }
 

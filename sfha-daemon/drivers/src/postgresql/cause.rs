@@ -12,7 +12,7 @@ use crate::system::read;
 
 const TAIL_BYTES: u64 = 256 << 10;
 
-/// What is logged before these has not ended the server. Its log may be in English or French.
+/// An error that is logged before one of these lines has not ended the server. The log may be in English or French.
 const MILESTONES: [&str; 6] = [
     "starting PostgreSQL",
     "ready to accept",

@@ -26,7 +26,8 @@ impl Server<'_> {
             Follow::Outdated => return Ok(OUTDATED),
             Follow::Foreign => return Ok(FOREIGN),
             Follow::Down => {
-                // The operator may have corrected a setting. If the primary is away, the next call tries again.
+                // Fetch the settings, because the operator may have corrected one. If the primary is away, the next
+                // call tries again.
                 let _ = self.fetch_settings(None);
                 return Err(self.why_down());
             }
@@ -80,7 +81,7 @@ impl Server<'_> {
 
     /// The end of this replica's log, and of the primary's.
     fn positions(&self) -> Option<(u64, u64)> {
-        // In this order, because both advance.
+        // Read the replica's position first: both advance, so the other order could make it seem ahead.
         let (_, own) = self.replayed().ok()?;
         Some((own, lsn(&self.ask_primary("select pg_current_wal_flush_lsn()").ok()?).ok()?))
     }

@@ -1,4 +1,5 @@
-//! A rebuilt copy replays the log that came with it before it asks for more. A busy primary would have deleted that by then.
+//! Makes the primary hold its log for a rebuilt copy. Such a copy replays the log that came with it before it asks for
+//! more, and a busy primary would have deleted the next part by then.
 
 use std::io::{BufRead as _, BufReader};
 use std::process::Stdio;
@@ -8,19 +9,19 @@ use anyhow::{Result, ensure};
 use super::server::{SESSION, Server};
 use crate::system;
 
-/// The primary holds a tenth of the size of its databases, and at least this, in bytes.
+/// The primary holds log up to a tenth of the size of its databases, or up to this many bytes if that is more.
 const MIN_HELD: u64 = 64 << 20;
 
 const MAX_SECONDS: u32 = 3600;
 
 impl Server<'_> {
-    /// Has the primary keep its log until this copy streams. A failure only leaves it to `wal_keep_size`.
+    /// Makes the primary keep its log until this copy streams. If that fails, the copy relies on `wal_keep_size` alone.
     pub fn hold_log(&self) {
         self.start_holder().unwrap_or_else(|error| eprintln!("cannot hold the primary's log: {error:#}"));
     }
 
-    /// The slot is temporary, and its session ends by itself, so a lost copy leaves nothing on the primary. That session
-    /// goes on without its client.
+    /// Starts a session on the primary that holds a temporary replication slot. The session goes on without its client
+    /// and ends by itself, so a lost copy leaves nothing on the primary.
     fn start_holder(&self) -> Result<()> {
         let (node, slot) = (&self.call.node, format!("sfha_{:.16}", system::sha256(&self.call.node)));
         let statement = format!(

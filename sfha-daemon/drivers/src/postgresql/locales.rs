@@ -11,7 +11,8 @@ use super::server::Server;
 /// For each locale of a database, whether a server can load it.
 pub type Locales = BTreeMap<String, bool>;
 
-/// The locales that a copy needs and has not loaded. One that the primary lacks, too, is no reason against a takeover.
+/// The locales that a copy needs and is not known to load. A locale that the primary lacks too is left out, because it
+/// is no reason against a takeover.
 fn unproven<'a>(own: &'a Locales, primary: &'a Locales) -> BTreeSet<&'a str> {
     let all = own.keys().chain(primary.keys());
     all.filter(|it| primary.get(*it) != Some(&false) && own.get(*it) != Some(&true))
@@ -29,7 +30,8 @@ fn is_installed(name: &str) -> bool {
 }
 
 impl Server<'_> {
-    /// Fails on a copy that could not open a database, so that it is not promoted. `own` is empty if its server cannot be asked.
+    /// Fails if this copy lacks the locale of a database, so that it is not promoted. `own` is empty if the copy's
+    /// server cannot be asked.
     pub fn check_locales(&self, own: &Locales) -> Result<()> {
         if self.call.address == self.call.primary_address {
             return Ok(());

@@ -10,7 +10,7 @@ use super::server::{Phase, Server, is_closed};
 use crate::plan::postgresql::{Stage, is_end_of_record, lsn};
 use crate::system;
 
-/// Whether a process waits for the disk of the log. PostgreSQL 17 has changed the case of these names.
+/// An SQL condition: some process is waiting for the disk of the log. PostgreSQL 17 changed the case of these names.
 const WRITES_LOG: &str = "exists (select from pg_stat_get_activity(null) \
     where lower(wait_event) in ('walwrite', 'walsync', 'walinitwrite', 'walinitsync'))";
 
@@ -52,7 +52,8 @@ impl Server<'_> {
         if let Some(stored) = replayed.or(ends_record.then_some(number)) {
             println!("stored {stored}");
         }
-        // It then reports what it can replay, and receives the rest again.
+        // The replay is stuck. After a restart, the replica reports only what it can replay, and receives
+        // the rest again.
         if waits == "t"
             && replayed.is_some_and(|it| self.has_unreplayed_records(number, it) && self.is_stuck_at(it))
         {
@@ -69,7 +70,7 @@ impl Server<'_> {
         Ok(number)
     }
 
-    /// Fails as for a server that hangs if the disk does. Such a primary still answers queries from its memory.
+    /// Fails with `Hung` if the disk of the log hangs. Such a primary still answers queries from its memory.
     fn check_log_advances(&self) -> Result<()> {
         let seconds = system::ANSWER_TIMEOUT.as_secs() + 1;
         let wait = format!(

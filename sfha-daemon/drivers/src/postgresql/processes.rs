@@ -78,8 +78,10 @@ pub fn unless_locked<T>(postmaster: Pid, session: impl FnOnce() -> T) -> Option<
     watcher.join().ok().flatten().is_none().then_some(outcome)
 }
 
-/// The process to end if the driver's session, which has `begun` at that tick, waits for a lock. Nothing tells its backend from
-/// that of an administrator who has logged in since. In that case the client is ended, and its backend stays as long as the lock.
+/// Returns the process to end if the driver's session, which has `begun` at that clock tick, waits for a lock.
+///
+/// That is normally the session's backend. If an administrator has logged in since, the two backends cannot be told
+/// apart, so the driver's client is returned, and its backend stays until the lock is released.
 fn held_up(postmaster: Pid, begun: u64) -> Option<Pid> {
     let client = children(Pid::this()).find(|it| it.started >= begun && it.has_socket())?;
     let is_candidate =

@@ -40,10 +40,11 @@ impl Server<'_> {
         self.ask("", wait, Duration::MAX).map(drop)
     }
 
-    /// After the promotion it would be too late: its own records would put this copy ahead of an intact one.
+    /// Waits until the replica has replayed the log that it has received. A check after the promotion would be too
+    /// late: the copy's own new records would put it ahead of an intact copy.
     fn finish_replay(&self) -> Result<()> {
         let goal = match self.replay() {
-            // Its position is read from its files, and ends at any damage.
+            // The position of a closed server is read from its files, and so already ends at any damage.
             Err(error) if is_closed(&error) => return Ok(()),
             Ok(now) if now.replayed >= now.received => return Ok(()),
             now => now?.received,
@@ -54,10 +55,10 @@ impl Server<'_> {
         Ok(())
     }
 
-    /// Ends a pause of the replay. Fails if the replay cannot reach the goal.
+    /// Whether the replay has reached `goal`. Resumes a paused replay, and fails if the replay cannot reach the goal.
     fn has_replayed(&self, goal: u64) -> Result<bool> {
         let now = match self.replay() {
-            // It has replayed a lock that keeps all clients out.
+            // The replica has replayed a lock that keeps all clients out.
             Err(error) if is_closed(&error) => return self.has_replayed_while_closed(goal),
             now => now?,
         };
@@ -82,7 +83,7 @@ impl Server<'_> {
     }
 
     fn end_clients_in_the_way(&self) -> Result<()> {
-        // A closed server has no clients, and a client may end by itself.
+        // Errors are ignored: a closed server has no clients, and a client may end by itself.
         for pid in self.sql(IN_THE_WAY).unwrap_or_default().lines() {
             let _ = kill(Pid::from_raw(pid.parse()?), Signal::SIGTERM);
         }

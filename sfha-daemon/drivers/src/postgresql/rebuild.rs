@@ -1,5 +1,5 @@
-//! `rebuild`: rewinds the stopped copy, or makes a new one. The writes that the primary lacks are kept either way: the record
-//! cannot prove that one was never acknowledged, because any disk may have gone back in time.
+//! `rebuild`: rewinds the stopped copy, or makes a new one. Either way, the writes that the primary lacks are kept. The
+//! record cannot prove that such a write was never acknowledged, because any disk may have gone back in time.
 
 use std::fs;
 use std::io::{BufRead as _, BufReader, ErrorKind};
@@ -54,7 +54,8 @@ impl Server<'_> {
     pub fn facts(&self) -> Result<Facts> {
         Ok(Facts {
             stage: self.stage()?,
-            // A server that was still running may have written a few files since.
+            // The folder need not be empty: a server that was still running may have written a few files
+            // after the wipe.
             is_wiped: self.is_empty()?
                 || !(self.has_cluster() || self.data.join("global/pg_control").exists()),
             has_identity: system::data_id(&self.data)?.as_ref() == Some(&self.call.data_id),
@@ -92,7 +93,7 @@ impl Server<'_> {
         self.point_at(&log)
     }
 
-    /// Until now, the old data was untouched.
+    /// Puts the `new` data directory in the place of the old one, which is untouched up to this call.
     fn replace_by(&self, new: &Path, facts: Facts, stage: Stage, log: &Log) -> Result<()> {
         system::write(&new.join(STANDBY_SIGNAL), "", 0o600)?;
         if facts.is_own() {
@@ -124,14 +125,14 @@ impl Server<'_> {
         Ok(!has_tablespaces && log.can_rewind(&self.newest_history()?, self.control()?.redo()?))
     }
 
-    /// Fails if pg_rewind refuses the data.
+    /// Measures the room that a rewind has and needs. Fails if pg_rewind refuses the data.
     fn room_to_rewind(&self, scratch: &Path) -> Result<Room> {
         let control = self.data.join("global/pg_control");
         let shares_blocks = fill(scratch, || duplicate(&control, scratch, "--reflink=always")).is_ok();
         discard::files(scratch, Reason::Scratch)?;
         // pg_rewind reads the primary's timeline from its last checkpoint.
         self.ask_primary_within("checkpoint", Duration::MAX)?;
-        // A dry run would fetch everything, too.
+        // Even a dry run would fetch everything, so a room of 0 ends it as soon as it announces the size.
         let fetched = transfer(self.pg_rewind(&self.data).arg("--dry-run"), 0)?.unwrap_or(0);
         let duplicate = if shares_blocks { 0 } else { size_of(&self.data)? };
         Ok(Room { free: room_for(scratch)?, duplicate, log: size_of(&self.data.join(LOG))?, fetched })
@@ -154,7 +155,7 @@ impl Server<'_> {
         self.rewind(new)
     }
 
-    /// Keeps the log and this node's settings.
+    /// Rewinds the data without a duplicate. Only the log and this node's settings are kept first.
     fn rewind_in_place(&self, scratch: &Path) -> Result<()> {
         fill(scratch, || {
             fs::DirBuilder::new().mode(0o700).create(scratch)?;
@@ -202,8 +203,8 @@ fn room_for(folder: &Path) -> Result<u64> {
     Ok(disk.blocks_available().saturating_mul(disk.fragment_size()))
 }
 
-/// Runs a program that fetches from the primary, and prints its progress. If the bytes that it announces do not fit into
-/// `room`, it is ended, and they are returned.
+/// Runs a program that fetches from the primary, and prints its progress. If the program announces more bytes than fit
+/// into `room`, kills it and returns that number.
 fn transfer(program: &mut Command, room: u64) -> Result<Option<u64>> {
     let mut child = program.stderr(Stdio::piped()).spawn()?;
     let mut complaint = None;

@@ -1,4 +1,4 @@
-//! A replica whose log is damaged stops its replay there, and waits as if no more had arrived.
+//! Detects a damaged log. A replica stops its replay at the damage, and waits as if no more log had arrived.
 
 use std::fs::File;
 use std::os::unix::fs::FileExt as _;
@@ -12,11 +12,11 @@ use crate::plan::postgresql::tail::{PAGE_BYTES, Tail};
 use crate::plan::postgresql::{has_unreplayed_records, lsn};
 use crate::system::soon;
 
-/// Whether the process that replays finds no further record.
+/// An SQL condition: the process that replays finds no further record.
 pub const WAITS_FOR_LOG: &str = "exists (select from pg_stat_get_activity(null) \
     where wait_event in ('RecoveryWalStream', 'RecoveryRetrieveRetryInterval'))";
 
-/// Within this time, that process notices a record that has just arrived.
+/// The process that replays notices a new record within this time.
 const WAKE_TIME: Duration = Duration::from_secs(1);
 
 pub struct Replay {
@@ -39,7 +39,7 @@ impl Server<'_> {
         })
     }
 
-    /// A log that cannot be read may have such records.
+    /// Whether whole records lie between the two positions. If the log cannot be read, they are assumed to.
     pub fn has_unreplayed_records(&self, received: u64, replayed: u64) -> bool {
         has_unreplayed_records(received, replayed, || {
             self.is_half_a_record(received, replayed).unwrap_or(false)
@@ -49,7 +49,7 @@ impl Server<'_> {
     fn is_half_a_record(&self, received: u64, replayed: u64) -> Result<bool> {
         let (segment_bytes, histories) = (self.control()?.segment_size()?, self.histories()?);
         let page = |at: u64| -> Result<Vec<u8>> {
-            // As PostgreSQL, from the newest timeline that has the segment. The first timeline has no history.
+            // Read from the newest timeline that has the segment, as PostgreSQL does. Timeline 1 has no history file.
             let mut timelines = histories.keys().rev().chain([&1]);
             let file = timelines.find_map(|it| File::open(self.segment(*it, at, segment_bytes)).ok());
             let mut page = vec![0; PAGE_BYTES as usize];
@@ -61,7 +61,8 @@ impl Server<'_> {
         Ok(Tail { replayed, received, segment_bytes, first_page, last_page }.is_half_a_record())
     }
 
-    /// For a replica that was seen waiting at that position, although it had received more.
+    /// Whether the replay stays at `replayed`. Called when the replica was seen waiting there although it
+    /// had received more.
     pub fn is_stuck_at(&self, replayed: u64) -> bool {
         let advances = soon(WAKE_TIME, || Ok(self.replay()?.replayed != replayed)).unwrap_or(true);
         !advances && self.replay().is_ok_and(|it| it.waits_for_log && it.replayed == replayed)

@@ -150,7 +150,7 @@ impl<'a> Server<'a> {
         }
         // pg_isready needs no login.
         match self.program("pg_isready").args(["-qd", &connection]).status()?.code() {
-            // Each session has to write a file.
+            // A full disk makes each login fail, because each session has to write a file.
             Some(0) if self.is_replica() && self.is_disk_full() => Err(anyhow!(DriverProblem::NoSpace)),
             Some(0) => {
                 // For the next call: `pg_hba.conf` may have been replaced.
@@ -159,7 +159,8 @@ impl<'a> Server<'a> {
                 }
                 Err(refusal(!self.is_replica()))
             }
-            // A primary that recovers from a crash must say so: no copy can follow it, and none is to blame.
+            // A primary that recovers from a crash must report that: no replica can follow it, and no
+            // replica is at fault.
             Some(1) => Err(anyhow!(DriverProblem::Recovering)),
             _ => Err(error),
         }

@@ -165,7 +165,7 @@ impl Server<'_> {
     }
 }
 
-/// Copies what has been altered from one data directory to another.
+/// Copies the settings of `ALTER SYSTEM`, and the driver's file about them, from one data directory to another.
 pub fn copy_settings(from: &Path, to: &Path) -> Result<()> {
     if from.join(AUTO_FILE).exists() {
         for file in [AUTO_FILE, FILE] {

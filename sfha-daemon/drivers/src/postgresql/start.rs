@@ -46,7 +46,7 @@ impl Server<'_> {
         let stage = self.stage()?;
         ensure!(stage != Some(Stage::Rewinding) && self.has_cluster(), DriverProblem::Incomplete);
         if stage.is_none() {
-            // A stage that no longer holds must be gone before the signal is back.
+            // Delete a stage that does not apply before the standby signal is written, which would make it apply again.
             self.set_stage(None)?;
         }
         system::write(&self.data.join(STANDBY_SIGNAL), "", 0o600)?;

@@ -18,12 +18,13 @@ pub const LOCAL: &str = "127.0.0.1";
 
 const PRIMARY_TIMEOUT: Duration = Duration::from_secs(4);
 
-/// Whether the server has answered with an error that has no code of its own, and begins so.
+/// Whether the server has answered with an error whose text begins with `words`. This is for errors without
+/// their own code.
 fn says(error: &Error, words: &str) -> bool {
     error.downcast_ref().and_then(RedisError::detail).is_some_and(|it| it.starts_with(words))
 }
 
-/// The server runs, and does not let the driver in.
+/// Whether the error means that the server runs, but does not let the driver in.
 fn is_refusal(error: &Error) -> bool {
     matches!(error.downcast_ref().and_then(RedisError::code), Some("NOAUTH" | "WRONGPASS" | "NOPERM"))
         || says(error, "max number of clients")
@@ -33,7 +34,7 @@ fn classify(error: RedisError) -> Error {
     if error.is_timeout() { anyhow!(DriverProblem::Hung) } else { error.into() }
 }
 
-/// The items of a list are lines.
+/// Converts an answer to text, with one line for each item of a list.
 fn text_of(answer: &Value) -> String {
     match answer {
         Value::BulkString(bytes) => String::from_utf8_lossy(bytes).trim_end().to_owned(),
@@ -63,7 +64,8 @@ impl Server<'_> {
         read(&note).ok().filter(|it| note.exists() && it != self.setting("requirepass", ""))
     }
 
-    /// `login` is a password, or a user and a password. Without a `limit`, it waits for ever.
+    /// Sends one command on a new connection. `login` is a password, or a user and a password. Without a `limit`, the
+    /// call never times out.
     fn send(&self, host: &str, login: &[&str], command: &[&str], limit: Option<Duration>) -> Result<String> {
         let address = (host, self.port().parse::<u16>()?).into_connection_info()?;
         let client =
@@ -75,7 +77,8 @@ impl Server<'_> {
         if login != [""] {
             match redis::cmd("AUTH").arg(login).exec(&mut connection).map_err(classify) {
                 Err(error) if is_hung(&error) || is_refusal(&error) => return Err(error),
-                // The server may have no password yet. An error about an unknown command would quote this one.
+                // Other errors are ignored. The server may have no password yet, and an error about an unknown command
+                // would quote the password.
                 _ => {}
             }
         }

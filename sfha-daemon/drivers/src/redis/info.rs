@@ -33,7 +33,7 @@ impl Info {
         })
     }
 
-    /// The writes that this server has had since its promotion, and before it.
+    /// The histories of this server: the current one, and the one from before its promotion.
     pub fn past(&self) -> Result<Vec<History>> {
         let offset = self.get("second_repl_offset").parse::<i64>()? - 1;
         Ok(vec![self.history()?, History { id: self.get("master_replid2").to_owned(), offset }])

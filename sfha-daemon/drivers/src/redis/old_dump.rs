@@ -1,4 +1,5 @@
-//! Tells the operator when a server is promoted with less than it had: it has lost power, or was killed while it saved.
+//! Tells the operator when a server is promoted with less data than it had, because it lost power or was
+//! killed while saving.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -10,11 +11,12 @@ use super::Server;
 use super::info::Info;
 use crate::system::{self, read};
 
-/// How long the status warns. The history keeps it.
+/// How long the status shows the warning. It stays in the history afterwards.
 const SHOWN: Duration = Duration::from_secs(3600);
 
 impl Server<'_> {
-    /// Has the offset that this run has ended with. Until then, it has one that no dump reaches.
+    /// The file with the offset at which this run has ended. Until the run ends, it holds an offset that
+    /// no dump reaches.
     fn this_run(&self) -> PathBuf {
         self.notes().join("this-run")
     }
@@ -60,7 +62,7 @@ impl Server<'_> {
         .map(drop)
     }
 
-    /// The time of the dump with which it was just promoted.
+    /// Returns the time of the old dump, if the server was recently promoted with one.
     pub(super) fn recent_old_dump(&self) -> Option<String> {
         let age = self.promoted_dump().metadata().ok()?.modified().ok()?.elapsed().unwrap_or_default();
         read(&self.promoted_dump()).ok().filter(|_| age < SHOWN)

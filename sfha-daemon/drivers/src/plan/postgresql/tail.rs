@@ -1,16 +1,17 @@
-//! Why a replica has not replayed the end of the log that it has received: half a record is harmless, damage is not.
+//! Tells why a replica has not replayed the end of the log that it has received: half a record is harmless,
+//! but damage is not.
 //!
-//! PostgreSQL takes both for the end of the log. The layout is that of its `xlog_internal.h` and `xlogrecord.h`.
+//! PostgreSQL takes both for the end of the log. The layout comes from its `xlog_internal.h` and `xlogrecord.h`.
 
 pub const PAGE_BYTES: u64 = 8192;
 
 const PAGE_HEADER_BYTES: u64 = 24;
 const SEGMENT_HEADER_BYTES: u64 = 40;
 
-/// Where a page notes how much is left of the record that it continues.
+/// The offset in a page header of the remaining length of the record that the page continues.
 const REMAINING_AT: usize = 16;
 
-/// Where a record notes the start of the previous one. It begins with its own length.
+/// The offset in a record of the position of the previous record. The record's own length is at offset 0.
 const PREVIOUS_AT: usize = 8;
 
 const MAX_RECORD_BYTES: u64 = 1 << 30;
@@ -28,7 +29,7 @@ pub struct Tail<'a> {
 }
 
 impl Tail<'_> {
-    /// Whether all of it belongs to one record, whose end has not arrived. No client was told of such a write.
+    /// Whether the whole tail belongs to one record whose end has not arrived. Such a write was never acknowledged.
     pub fn is_half_a_record(self) -> bool {
         let (first, last) = (self.replayed - self.replayed % PAGE_BYTES, self.received - PAGE_BYTES);
         let start = self.replayed.max(first + self.header_bytes(first));
@@ -36,7 +37,7 @@ impl Tail<'_> {
         let Some(length) = length_at(record, 0) else { return false };
         let later_pages = (first + PAGE_BYTES..self.received).step_by(PAGE_BYTES as usize);
         let arrived = self.received - start - later_pages.map(|page| self.header_bytes(page)).sum::<u64>();
-        // The length itself may be the damage.
+        // The length field itself may be damaged, so other fields have to confirm it.
         let is_confirmed = if first == last {
             let mut words = record.as_chunks().0.iter().map(|word| u64::from_ne_bytes(*word));
             let previous = words.nth(PREVIOUS_AT / size_of::<u64>());
@@ -61,7 +62,7 @@ fn length_at(bytes: &[u8], offset: usize) -> Option<u64> {
 mod tests {
     use super::*;
 
-    /// What is not zero in a log, by position.
+    /// The numbers in a log that are not zero, each with its position.
     type Numbers = &'static [(usize, u32)];
 
     #[test]
