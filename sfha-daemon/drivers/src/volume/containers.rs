@@ -24,7 +24,7 @@ pub struct Container {
     pub id: String,
     name: String,
     pub started_at: jiff::Timestamp,
-    /// A stop would delete it.
+    /// Docker deletes the container when it stops.
     is_temporary: bool,
     labels: serde_json::Value,
     mounts: Option<Vec<Mount>>,
@@ -42,13 +42,14 @@ impl Container {
         self.name.trim_start_matches('/')
     }
 
-    /// Whether it belongs to the Compose project of that unit.
+    /// Whether the container belongs to the Compose project of that unit.
     pub fn is_of(&self, unit: &str) -> bool {
         let folder = &self.labels["com.docker.compose.project.working_dir"];
         ServiceKind::of(unit).project().is_some_and(|it| *folder == it.folder)
     }
 
-    /// Whether it would miss a new mount on that folder.
+    /// Whether the container has that folder, or a part of it, mounted in such a way that it would miss a
+    /// new mount there.
     fn mounts(&self, folder: &Path) -> bool {
         self.mounts.iter().flatten().any(|Mount { source, propagation }| {
             let follows_host = propagation.ends_with("slave") || propagation.ends_with("shared");
@@ -83,7 +84,7 @@ pub fn using(folder: &str) -> Result<Vec<Container>> {
     }
     let described =
         match docker(&Vec::from_iter(["inspect", "--format", FORMAT].into_iter().chain(ids.lines()))) {
-            // One of them has been removed meanwhile.
+            // One of the containers was removed after they were listed.
             Err(_) if running()? != ids => return using(folder),
             described => described?,
         };
@@ -91,8 +92,9 @@ pub fn using(folder: &str) -> Result<Vec<Container>> {
     Ok(all.into_iter().filter(|it| !it.is_temporary && it.mounts(folder.as_ref())).collect())
 }
 
-/// Otherwise Docker would create the volume at the takeover, and give the application's folder to root. A Docker that does not
-/// run finds it at its start.
+/// Creates the Docker volume whose data is at `path`, if that is such a path. Otherwise Docker would create it at
+/// the takeover, and give the application's folder to root. If Docker is not running, it finds the Docker volume
+/// when it starts.
 pub fn create_volume_for(path: &Path) -> Result<()> {
     let volume = path
         .parent()

@@ -11,7 +11,7 @@ use rustix::fs::{CWD, Mode, OFlags, ResolveFlags, openat2};
 use rustix::io::Errno;
 use sfha_proto::replication::DriverProblem::BadFolder;
 
-/// An open folder or file. As a path it leads through its descriptor, also for the programs that this one runs.
+/// An open folder or file. It dereferences to a path through its descriptor, which also works in child processes.
 pub struct Direct {
     pub file: File,
     path: PathBuf,
@@ -27,7 +27,8 @@ impl Direct {
         Ok(Self { path: format!("/proc/{}/fd/{}", std::process::id(), file.as_raw_fd()).into(), file })
     }
 
-    /// Only opens the parent, so the entry need not exist. It is for calls that follow no link at the end of a path.
+    /// Opens only the parent, so the entry need not exist. The result is for calls that follow no link at
+    /// the end of a path.
     pub fn entry(path: &Path) -> Result<Self> {
         let (parent, name) = path.parent().zip(path.file_name()).context(BadFolder)?;
         Self::open(parent).map(|parent| Self { path: parent.join(name), ..parent })

@@ -22,11 +22,11 @@ pub struct Mount {
     pub point: PathBuf,
     pub source: String,
     pub is_writable: bool,
-    /// Those of its file system.
+    /// The options of the mounted file system.
     pub options: String,
 }
 
-/// `process` is its folder in `/proc`.
+/// Lists the mounts that a process sees. `process` is the folder of that process in `/proc`.
 pub fn mounts_of(process: &Path) -> Vec<Mount> {
     let read = |line: &str| {
         let (fields, mut rest) = (Vec::from_iter(line.split(' ')), line.split_once(" - ")?.1.split(' '));
@@ -42,7 +42,7 @@ fn mounts() -> Vec<Mount> {
     mounts_of("/proc/thread-self".as_ref())
 }
 
-/// The device that has a path, or would have it without a mount on it.
+/// Returns the device on which a path lies, ignoring a mount on the path itself.
 pub fn disk_of(path: &Path) -> String {
     let above = mounts().into_iter().filter(|it| path.starts_with(&it.point) && it.point != path);
     above.max_by_key(|it| it.point.as_os_str().len()).map(|it| it.device).unwrap_or_default()
@@ -114,7 +114,8 @@ pub fn detach(top: &Path, folder: &str) -> Result<bool> {
     Ok(was_mounted)
 }
 
-/// The empty folder or file below a mount. It is locked, so that nothing is written there while the mount is missing.
+/// Creates or opens the placeholder: the empty folder or file below a mount. The placeholder is locked, so that nothing
+/// is written there while the mount is missing.
 pub fn placeholder(folder: &str, is_folder: bool) -> Result<Direct> {
     let entry = Direct::entry(folder.as_ref())?;
     match if is_folder { fs::create_dir(&*entry) } else { File::create_new(&*entry).map(drop) } {
@@ -122,7 +123,7 @@ pub fn placeholder(folder: &str, is_folder: bool) -> Result<Direct> {
         created => created.context(folder.to_owned())?,
     }
     let placeholder = Direct::open(folder.as_ref())?;
-    // Some file systems cannot lock.
+    // A failure is ignored, because some file systems cannot lock.
     if !tree::is_locked(&placeholder) && tree::set_locked(&placeholder, true).is_ok() {
         placeholder.file.sync_all()?;
     }
@@ -130,7 +131,7 @@ pub fn placeholder(folder: &str, is_folder: bool) -> Result<Direct> {
 }
 
 pub fn unlock(folder: &str) {
-    // Fails if there is none, or its file system cannot lock.
+    // This fails if the folder does not exist, or its file system cannot lock.
     let _ = Direct::open(folder.as_ref()).and_then(|it| tree::set_locked(&it, false));
 }
 
@@ -149,14 +150,15 @@ pub fn remove_placeholder(top: &Path, folder: &str) -> Result<()> {
     Ok(())
 }
 
-/// From now on, this thread has mounts of its own.
+/// Gives the calling thread a private mount namespace.
 pub fn unshare_mounts() -> Result<()> {
     unshare(CloneFlags::CLONE_NEWNS)?;
     mount(None::<&str>, "/", None::<&str>, MsFlags::MS_REC | MsFlags::MS_PRIVATE, None::<&str>)?;
     Ok(())
 }
 
-/// Runs in a thread whose unmounts no other one sees. It can rename what is a mount point for all others.
+/// Runs `work` in a thread with private mounts. After an unmount that only this thread sees, `work` can rename a path
+/// that is still a mount point for everyone else.
 fn with_private_mounts(work: impl FnOnce() -> Result<()> + Send) -> Result<()> {
     let run = || {
         unshare_mounts()?;
@@ -184,7 +186,7 @@ pub fn move_aside(top: &Path, folder: &str, kept: &Path, source: &Path) -> Resul
 }
 
 fn lock_and_sync(placeholder: &Direct, entry: &Direct) -> Result<()> {
-    // Some file systems cannot lock.
+    // A failure is ignored, because some file systems cannot lock.
     let _ = tree::set_locked(placeholder, true);
     placeholder.file.sync_all()?;
     Ok(entry.file.sync_all()?)
@@ -195,8 +197,8 @@ pub fn spare_name(folder: &str) -> String {
     system::beside(folder.as_ref(), "mount").to_string_lossy().into_owned()
 }
 
-/// For a file system that cannot exchange names, such as NFS, or ZFS before 2.2. The placeholder already has its mount when it
-/// takes the folder's name, so no program ever writes to it.
+/// As `move_aside`, for a file system that cannot exchange names, such as NFS, or ZFS before 2.2. The placeholder
+/// already has its mount when it takes the folder's name, so no program ever writes to the placeholder.
 fn move_aside_in_steps(top: &Path, folder: &str, kept: &Path, source: &Path) -> Result<()> {
     let spare = spare_name(folder);
     let (entry, aside, prepared) =
@@ -222,7 +224,8 @@ fn move_aside_in_steps(top: &Path, folder: &str, kept: &Path, source: &Path) -> 
     lock_and_sync(&placeholder, &entry)
 }
 
-/// Moves the entries of a folder that a program has created again into its original. Where a name is taken, both are kept.
+/// Moves the entries of `late`, a folder that a program has created again during the move, into the `original`. If a
+/// name is taken, both entries are kept.
 fn merge(late: &Path, original: &Path) -> Result<()> {
     let (from, to) = (Direct::open(late)?, Direct::open(original)?);
     for entry in fs::read_dir(&*from)? {
@@ -242,10 +245,10 @@ fn merge(late: &Path, original: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Gives plain files the name of a folder, in place of its mount and its placeholder.
+/// Renames the plain `files` to `folder`, in place of the mount and the placeholder that are there.
 pub fn put_in_place(top: &Path, files: &Path, folder: &str) -> Result<()> {
     let entry = Direct::entry(folder.as_ref())?;
-    // An interrupted `move_aside_in_steps` has only given a file its second name.
+    // An interrupted `move_aside_in_steps` has only given the file a second name, so removing that name is enough.
     if mount_on(folder.as_ref()).is_none() && is_same_file(files, &entry) {
         return Ok(fs::remove_file(files)?);
     }

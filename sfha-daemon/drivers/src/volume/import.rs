@@ -28,10 +28,10 @@ use crate::{btrfs, discard};
 
 const PREVIEW: &str = "preview";
 
-/// Names the folders whose files are elsewhere so far.
+/// For each folder whose files are still at another path, that path.
 pub type Origins = BTreeMap<String, String>;
 
-/// Leaves out the folders that do not exist.
+/// Returns the routes of the `new` folders into `scratch`. Folders that do not exist are left out.
 fn routes(new: &[String], origins: &Origins, scratch: &Path) -> Result<Vec<Route>> {
     let mut all = Vec::new();
     for folder in new {
@@ -57,7 +57,7 @@ fn create_subvolume(path: &Path) -> Result<()> {
     output(Command::new("btrfs").args(["subvolume", "create"]).arg(path), "").map(drop)
 }
 
-/// One pass of the precopy for a new service. Its image has a provisional name until the service exists.
+/// Runs one pass of the precopy for a new service. The image file has a provisional name until the service exists.
 pub fn precopy_first(
     image: &Image,
     settings: &Settings,
@@ -74,7 +74,7 @@ pub fn precopy_first(
         create_subvolume(&scratch)?;
     }
     precopy::catch_up(&routes, mirrors, meter)?;
-    // The application is not stopped for an import that cannot succeed.
+    // Fail here, so that the application is not stopped for an import that cannot succeed.
     volume.folders.iter().try_for_each(|it| survey::check_replaceable(it, &settings.unit).map(drop))
 }
 
@@ -87,7 +87,7 @@ impl Store {
         }
     }
 
-    /// One pass over the folders that the volume lacks, while programs can still write to them.
+    /// Runs one pass of the precopy over the folders that the volume lacks, while programs can still write to them.
     pub fn precopy_in(&self, origins: &Origins, mirrors: &mut Mirrors, meter: &Meter) -> Result<()> {
         let routes = routes(&self.check_importable()?, origins, &self.locate(&Subvolume::Import))?;
         if mirrors.is_empty() && self.settings().volume.auto_grow {
@@ -96,7 +96,7 @@ impl Store {
         precopy::catch_up(&routes, mirrors, meter)
     }
 
-    /// Deletes what an import has copied, and no longer needs.
+    /// Deletes the scratch copy that an import has left.
     pub fn discard_import(&self) -> Result<()> {
         let (first, state) = (self.top().join(IMPORT), self.state());
         if first.exists() {
@@ -118,7 +118,7 @@ impl Store {
         first_unrestored(&contents).map_or(Ok(()), |index| Err(anyhow!(NoFolder.about(&all[index]))))
     }
 
-    /// Returns the folders that the volume lacks.
+    /// Checks that the folders which the volume lacks can be imported, and returns them.
     fn check_importable(&self) -> Result<Vec<String>> {
         let (settings, new) = (self.settings(), self.lacking_folders());
         let is_new_project = settings.is_project && self.state().newest().is_none();
@@ -146,11 +146,12 @@ impl Writer<'_> {
         imported.and(primary::seal(self)).and(self.tidy_import())
     }
 
-    /// Copies the folders, unless a precopy has. Programs other than the application can still write to them.
+    /// Makes a first copy of the folders, the draft, unless a precopy has done so. Programs other than the application
+    /// can still write to the folders.
     pub fn draft(&self, origins: &Origins, mirrors: &mut Mirrors, meter: &Meter) -> Result<()> {
         let scratch = self.locate(&Subvolume::Import);
         if mirrors.is_empty() && self.state().newest().is_none() {
-            // The room of an earlier attempt has to be free again.
+            // Wait until the room of an earlier attempt is free again.
             self.discard_import()?;
             output(Command::new("btrfs").args(["subvolume", "sync"]).arg(self.top()), "")?;
             create_subvolume(&scratch)?;
@@ -163,7 +164,8 @@ impl Writer<'_> {
         }
     }
 
-    /// Copies what has been written meanwhile. From now on, the folders show their drafts, read-only.
+    /// Copies what was written since the draft, and adds the result to the volume. Each folder that is moved aside for
+    /// this shows its draft, read-only.
     pub fn finish(&self, origins: &Origins, mirrors: &mut Mirrors) -> Result<()> {
         let (scratch, preview, new) =
             (self.locate(&Subvolume::Import), self.top().join(PREVIEW), self.lacking_folders());
@@ -200,7 +202,8 @@ impl Writer<'_> {
     }
 }
 
-/// Completes a draft. The programs that are still in the original can no longer write to it afterwards.
+/// Completes the draft at `to` from the original. First locks the original if programs are still in it, so that they
+/// cannot write there afterwards.
 pub fn copy_difference(original: &Original, mirror: &mut Mirror, to: &Path) -> Result<()> {
     if !original.handles.is_empty() {
         mirror.lock_source(&original.kept)?;

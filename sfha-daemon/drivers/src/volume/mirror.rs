@@ -1,7 +1,8 @@
-//! Copies a folder that programs are changing, and later only what they have changed.
+//! Copies a folder that programs are changing. Later passes copy only what has changed since.
 //!
-//! `cp` cannot update a copy, `rsync` misses a change that keeps size and mtime, and both can be led out of the folder by a link
-//! that takes the place of a subfolder. This code reaches each entry through its open parent. Only root can enter the copy.
+//! `cp` cannot update a copy, `rsync` misses a change that keeps size and mtime, and both can be led out of the folder
+//! by a link that takes the place of a subfolder. This code reaches each entry through its open parent. Only root can
+//! enter the copy.
 
 mod entry;
 #[cfg(test)]
@@ -31,10 +32,10 @@ use crate::system;
 /// Two changes within this time may give a file the same ctime. Some file systems only count seconds.
 const TICK: Duration = Duration::from_millis(20);
 
-/// Lets another thread watch a copy, and end it.
+/// Lets another thread watch the progress of the copying, and cancel it.
 #[derive(Default)]
 pub struct Meter {
-    /// The bytes, and when their copy began.
+    /// The number of bytes to copy, and when the copying began.
     total: OnceLock<(u64, Instant)>,
     pub is_cancelled: AtomicBool,
     copied_bytes: AtomicU64,
@@ -67,7 +68,7 @@ pub fn has_reliable_times(path: &Path) -> bool {
     statfs::statfs(path).is_ok_and(|it| reliable.contains(&it.filesystem_type()))
 }
 
-/// What is known about one copy. Whatever is not known is compared.
+/// What is known about the copy of one folder. Entries that are not known to be equal are compared with their source.
 #[derive(Default)]
 pub struct Mirror {
     /// An entry of the source that still has one of these stamps is equal to its copy.
@@ -77,12 +78,12 @@ pub struct Mirror {
 }
 
 impl Mirror {
-    /// Some pass has reached its end.
+    /// Whether at least one pass has run to its end.
     pub fn is_complete(&self) -> bool {
         self.is_complete
     }
 
-    /// Updates the copy while programs write to the source. It may then lack any of their recent writes.
+    /// Updates the copy while programs write to the source. The copy may lack any of their recent writes afterwards.
     pub fn catch_up(&mut self, from: &Path, to: &Path, meter: &Meter) -> Result<()> {
         let (mut settled, mut counts_seconds) = (HashSet::new(), true);
         for (path, found) in tree::walk(from).flatten() {
@@ -101,7 +102,7 @@ impl Mirror {
         self.pass(from, to, None, meter)
     }
 
-    /// Locks each entry of the source. That changes its stamp, but not what has to be copied.
+    /// Locks each entry of the source. Locking changes the stamp of an entry, so the known stamps are updated to match.
     pub fn lock_source(&mut self, from: &Path) -> Result<()> {
         let known = std::mem::take(&mut self.stamps);
         for entry in tree::walk(from) {
@@ -139,21 +140,21 @@ impl Mirror {
 
 /// The paths of one entry.
 struct Place {
-    /// It leads through the open parent.
+    /// The path of the source, through its open parent.
     source: PathBuf,
-    /// Relative to the folder.
+    /// The path relative to the folder that is being copied.
     name: PathBuf,
     copy: PathBuf,
-    /// An operator who needs room may have deleted it.
+    /// Whether the copy exists. An operator who needs room may have deleted it.
     has_copy: bool,
 }
 
 struct Pass<'a> {
     mirror: &'a mut Mirror,
     from: &'a Path,
-    /// The stamps of the pass before.
+    /// The stamps from the previous pass.
     known: HashSet<u64>,
-    /// The stamps that any later write will change; `None` if no program writes.
+    /// The stamps that any later write is certain to change; `None` in the last pass, when no program writes.
     settled: Option<HashSet<u64>>,
     /// By device and inode, the first copy of each file that has several names.
     links: HashMap<(u64, u64), PathBuf>,
@@ -161,7 +162,8 @@ struct Pass<'a> {
 }
 
 impl Pass<'_> {
-    /// Returns whether it has touched the copy, and so perhaps the time of its parent.
+    /// Updates the copy of one entry. Returns whether that touched the copy, which may have changed the
+    /// mtime of its parent.
     fn visit(&mut self, place: &Place, found: &Metadata) -> Result<bool> {
         self.meter.advance(0)?;
         let (from, stamp) = (self.from, self.mirror.stamp(&place.name, found));
@@ -194,7 +196,7 @@ impl Pass<'_> {
     fn visit_entries(&mut self, folder: &File, place: &Place, is_known: bool) -> Result<bool> {
         let listed = fs::read_dir(entry::path_of(folder)).and_then(Iterator::collect);
         let mut entries: Vec<DirEntry> = self.unless_gone(listed)?.unwrap_or_default();
-        // A disk then reads them in order.
+        // Sorting by inode lets the disk read the entries in order.
         entries.sort_by_key(std::os::unix::fs::DirEntryExt::ino);
         let copied: HashSet<_> =
             fs::read_dir(&place.copy)?.map(|it| it.map(|it| it.file_name())).collect::<Result<_, _>>()?;
@@ -218,7 +220,8 @@ impl Pass<'_> {
         Ok(has_touched)
     }
 
-    /// An entry may vanish or be replaced while programs write. That changes the stamp of its parent.
+    /// Returns `None` for an entry that has vanished or was replaced while programs write. That changes the stamp of
+    /// its parent, so the next pass notices.
     fn unless_gone<T>(&self, outcome: io::Result<T>) -> io::Result<Option<T>> {
         match outcome {
             Err(error)

@@ -1,4 +1,5 @@
-//! The processes that can reach a folder without its path. A mount on that path, or a new name, does not stop their writes.
+//! Finds the processes that can reach a folder without its path. Neither a mount on that path nor a rename
+//! stops their writes.
 
 use std::collections::{BTreeSet, HashSet};
 use std::fs;
@@ -16,11 +17,11 @@ use crate::system;
 
 const MAX_NAMED: usize = 5;
 
-/// A busy host never stops starting processes.
+/// How often one scan lists `/proc` at most. A busy host never stops starting processes.
 const MAX_LISTINGS: usize = 20;
 
 impl Handle {
-    /// It does not wait for a file server.
+    /// Returns the handle behind a link in `/proc`, if it leads to a file or folder. Never waits for a file server.
     fn at(pid: u32, link: PathBuf) -> Option<Self> {
         let flags = AtFlags::STATX_DONT_SYNC | AtFlags::NO_AUTOMOUNT;
         let found = statx(CWD, &link, flags, StatxFlags::INO | StatxFlags::TYPE).ok()?;
@@ -41,14 +42,15 @@ impl Handle {
         format!("{} (PID {})", self.read("comm").trim(), self.pid)
     }
 
-    /// Whether the control group of its process has one of these in its path.
+    /// Whether the path of the process's control group contains one of `groups`.
     pub fn is_of(&self, groups: &[String]) -> bool {
         let own = self.read("cgroup");
         groups.iter().any(|it| own.contains(it))
     }
 }
 
-/// It goes on with those that start meanwhile: one that ends before its turn may have left its handles to a child.
+/// Yields the PIDs of all other processes, including those that start during the scan. A process that ends before its
+/// turn may have left its handles to a child.
 fn other_processes() -> impl Iterator<Item = u32> {
     let mut seen = HashSet::from([std::process::id()]);
     let unseen = move || {
@@ -67,7 +69,7 @@ fn all_handles(root: &Path) -> Vec<Handle> {
             all.extend(Handle::at(pid, link).filter(|it| it.is_folder || is_writable))
         };
         add(process.join("cwd"), false);
-        // The mode of such a link tells how its file was opened.
+        // The mode of a link in `/proc` tells how its file was opened.
         let is_writable = |link: &fs::DirEntry| link.metadata().is_ok_and(|it| it.mode() & 0o200 != 0);
         let links = |name| fs::read_dir(process.join(name)).into_iter().flatten().flatten();
         links("fd").for_each(|it| add(it.path(), is_writable(&it)));
@@ -84,10 +86,11 @@ fn all_handles(root: &Path) -> Vec<Handle> {
     all
 }
 
-/// The files of a subvolume that are open for writing. btrfs accepts their writes even once it is read-only, or deleted.
+/// Finds the files of a subvolume that are open for writing. btrfs accepts writes to them even once the subvolume is
+/// read-only or deleted.
 pub fn writers_in(subvolume: &Path) -> Result<Vec<Handle>> {
     let device = fs::metadata(subvolume)?.dev();
-    // A mount of a single file is not open yet.
+    // A file that is only mounted is not open yet, so it does not count.
     let is_mount = |it: &Handle| it.link.starts_with(format!("/proc/{}/root", it.pid));
     Ok(all_handles(subvolume)
         .into_iter()
@@ -102,21 +105,22 @@ pub fn find(root: &Path) -> Vec<Handle> {
     for found in tree::with_inodes(root, all.iter().map(|it| it.target.1).collect()) {
         elsewhere.remove(&(found.dev(), found.ino()));
     }
-    // The command that waits for an import may have been typed in that folder.
+    // Ignore `sfha` itself: the command that waits for an import may have been typed in this folder.
     let is_command = |it: &Handle| it.is_folder && it.read("comm").trim() == "sfha";
     all.retain(|it| !elsewhere.contains(&it.target) && !is_command(it));
     all
 }
 
-/// Fails if a file is still open for writing after that time.
+/// Waits until the files among `handles` are closed. Fails if one is still open after `limit`.
 pub fn wait_closed(handles: &[Handle], limit: Duration) -> Result<()> {
     wait_for(&Vec::from_iter(handles.iter().filter(|it| !it.is_folder).cloned()), limit)
 }
 
-/// Fails if `find` still has a handle after that time.
+/// Waits until `find` returns no handle. Fails if it still returns one after `limit`.
 pub fn wait_for_writers(find: impl Fn() -> Result<Vec<Handle>>, limit: Duration) -> Result<()> {
     let end = Instant::now() + limit;
-    // A program that closes a handle may have gone to a subfolder, or have left a child behind.
+    // Search again after each wait: a program that closes a handle may have gone to a subfolder, or have left
+    // a child behind.
     while let writers @ [_, ..] = find()?.as_slice() {
         ensure!(Instant::now() < end, in_use(writers.iter()));
         wait_for(writers, end.saturating_duration_since(Instant::now()))?;

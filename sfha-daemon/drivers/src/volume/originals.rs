@@ -23,7 +23,7 @@ use crate::plan::volume::folder::{Content, Recovery, Replacement, must_be_left};
 use crate::plan::volume::state::{Handle, Original};
 use crate::system;
 
-/// How long a write that is under way may take.
+/// How long sfha waits for a write that is under way.
 pub const WRITE_TIMEOUT: Duration = Duration::from_secs(60);
 
 impl Original {
@@ -31,7 +31,8 @@ impl Original {
         self.handles.iter().any(Handle::is_open)
     }
 
-    /// Lets the writes that are under way end. Returns the handles that the lock must stop: a busy program never pauses by itself.
+    /// Waits for the writes that are under way, and returns the handles that the lock must stop, because a busy program
+    /// never pauses by itself. If the original cannot be locked, waits until all programs have left it.
     fn wait_until_lockable(&self, limit: Duration) -> Result<Vec<Handle>> {
         let handles = open_files::find(&self.kept);
         if must_be_left(!handles.is_empty(), || tree::is_lockable(&self.kept)) {
@@ -41,7 +42,8 @@ impl Original {
         open_files::wait_closed(&handles, limit).map(|()| handles)
     }
 
-    /// Most file systems accept writes to a file that was opened before its lock.
+    /// Waits until no file of the original is open for writing. Most file systems accept writes to a file that was
+    /// opened before it was locked.
     pub fn wait_for_open_files(&self) -> Result<()> {
         let files = || open_files::find(&self.kept).into_iter().filter(|it| !it.is_folder);
         open_files::wait_for_writers(|| Ok(files().collect()), WRITE_TIMEOUT)
@@ -57,7 +59,7 @@ impl Original {
 }
 
 impl Writer<'_> {
-    /// Mounts a folder from a subvolume, unless that lacks it.
+    /// Mounts a folder from a subvolume, unless the subvolume lacks that folder.
     pub fn attach(&self, subvolume: &Path, folder: &str) -> Result<()> {
         let source = folders::inside(subvolume, folder);
         if !source.exists() || folders::is_attached(subvolume, folder) || self.is_released(folder) {
@@ -82,7 +84,7 @@ impl Writer<'_> {
             Content::Empty | Content::Volume => {}
         }
         folders::mount_over(&source, &folders::placeholder(folder, source.is_dir())?)?;
-        // Not for each snapshot that a copy shows.
+        // Note the new mount, except when a replica only goes from one snapshot to the next.
         if !was_mounted || was_live || subvolume == self.live() {
             self.memory().remounted.insert(folder.to_owned(), jiff::Timestamp::now());
         }
@@ -152,12 +154,13 @@ impl Writer<'_> {
 }
 
 impl Store {
-    /// Leaves originals to the operator once `is_done` with them. No snapshot waits for this.
+    /// Unlocks the originals for which `is_done` is true, and leaves them to the operator. Snapshots do not
+    /// wait for this work.
     pub fn unlock_originals(&self, is_done: impl Fn(&Original) -> bool) -> Result<()> {
         let originals = self.writer().state().originals;
         for original in originals.iter().filter(|it| self.has_folder(&it.folder) && is_done(it)) {
             original.unlock()?;
-            // Fails unless it is empty.
+            // This only removes an original that is empty.
             let _ = Direct::entry(&original.kept).map(|it| fs::remove_dir(&*it));
             self.writer().save(|state| state.originals.retain(|it| it != original))?;
         }
@@ -185,7 +188,8 @@ impl Store {
         self.unlock_originals(|it| it.handles.is_empty())
     }
 
-    /// After a boot, they would go on with the empty placeholder, and after a move with files that are no longer the service's.
+    /// Restarts the other containers that have an older mount of a folder. After a boot they would go on with the empty
+    /// placeholder, and after a move with files that the service has left behind.
     pub fn restart_outdated_containers(&self) -> Result<()> {
         let remounted = std::mem::take(&mut self.memory().remounted);
         for (folder, at) in remounted {
@@ -202,7 +206,7 @@ impl Store {
     pub fn start_containers(&self) -> Result<()> {
         let stopped = self.writer().state().stopped_containers;
         for id in stopped.iter().filter(|_| containers::is_docker_running()) {
-            // Its owner may have replaced it.
+            // A failure is only logged, because the container's owner may have replaced it.
             if let Err(error) = containers::docker(&["start", id]) {
                 eprintln!("{error:#}");
             }

@@ -1,4 +1,4 @@
-//! The folders above a replicated one. They often are all that keeps other users from its files.
+//! The folders above a replicated folder. Their rights are often all that keeps other users from its files.
 
 use std::collections::BTreeSet;
 use std::fs::{self, Permissions};
@@ -16,7 +16,7 @@ use crate::plan::volume::state::{Parents, Rights};
 
 const ACL: &str = "system.posix_acl_access";
 
-/// A parent gets these if the primary has not named any.
+/// The rights of a new parent folder if the primary has not named any.
 const DEFAULT: Rights = Rights { user: 0, group: 0, mode: 0o755, acl: Vec::new() };
 
 impl Rights {
@@ -63,7 +63,8 @@ impl Store {
         })
     }
 
-    /// Whether sfha has created this parent without knowing its rights: it is younger than the volume, and only leads to mounts.
+    /// Whether sfha has created this parent without knowing its rights. Such a parent has the default rights, is
+    /// younger than the volume, and only leads to mounts.
     fn is_guessed(&self, path: &Path, folder: &Direct, rights: &Rights) -> bool {
         let birth = |path: &Path| fs::metadata(path).and_then(|it| it.created()).ok();
         let is_needed = |it: fs::DirEntry| folders::leads_to_mount(&path.join(it.file_name()));
@@ -78,7 +79,7 @@ impl Store {
         known.map(|(path, _, rights)| (path, rights)).collect()
     }
 
-    /// Replaces guessed rights. A parent that an operator has made stays as it is.
+    /// Replaces guessed rights with those of the primary. A parent that an operator has made stays as it is.
     pub fn correct_parents(&self) -> Result<()> {
         let wanted = self.state().lineage.parents;
         for (path, folder, rights) in self.parents() {

@@ -1,6 +1,7 @@
-//! Copies folders into or out of a volume while the application runs. It then only stops for the difference.
+//! Copies folders into or out of a volume while the application runs, so that it only has to stop while the
+//! difference is copied.
 //!
-//! A precopy is scratch, and is only known to this process. Without one, an import or a release copies everything.
+//! A precopy is scratch data that only this process knows about. Without one, an import or a release copies everything.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -23,22 +24,23 @@ use crate::system;
 /// After a pass as short as this, little is left to copy.
 const SHORT_PASS: Duration = Duration::from_secs(2);
 
-/// A precopy stays ready for this long, or for four passes. While it waits for other nodes, it then catches up again.
+/// A precopy counts as ready for this long, or for four times its last pass if that is longer. If it is still waiting
+/// for other nodes by then, it catches up again.
 const READY_TIME: Duration = Duration::from_secs(30);
 
-/// One that nobody asks for is deleted after this time, which outlasts the longest stop of an application.
+/// A precopy that nobody asks for is deleted after this time, which outlasts the longest stop of an application.
 const ABANDON_TIME: Duration = Duration::from_secs(900);
 
-/// By folder.
+/// The mirror of each folder.
 pub type Mirrors = BTreeMap<String, Mirror>;
 
-/// A precopy serves no other.
+/// What a precopy is for. It is never used for another purpose.
 #[derive(PartialEq, Eq)]
 pub enum Purpose {
     FirstImport {
         folders: Vec<String>,
     },
-    /// In another era, `live` is another subvolume.
+    /// The precopy is only valid within its era, because `live` is another subvolume in the next one.
     AddedFolders {
         era: u32,
     },
@@ -52,7 +54,8 @@ pub struct Route {
     pub to: PathBuf,
 }
 
-/// One pass over all folders. Its sync is not left to the time when the application is down.
+/// Runs one pass over all folders. It syncs the copies, so that this is not left for the time when the
+/// application is down.
 pub fn catch_up(routes: &[Route], mirrors: &mut Mirrors, meter: &Meter) -> Result<()> {
     meter.begin(|| routes.iter().map(|it| tree::bytes(&it.from)).sum());
     for Route { folder, from, to } in routes {
@@ -69,7 +72,7 @@ struct Job {
     purpose: Purpose,
     asked: Instant,
     meter: Arc<Meter>,
-    /// It has the mirrors while it runs.
+    /// The thread of the passes, which owns the mirrors while it runs.
     thread: Option<JoinHandle<(Mirrors, Outcome)>>,
     mirrors: Mirrors,
     outcome: Option<Outcome>,
@@ -77,12 +80,12 @@ struct Job {
 
 struct Outcome {
     problem: Option<DriverProblem>,
-    /// From then on, the next question starts more passes.
+    /// When this outcome expires. The next poll after that starts more passes.
     until: Instant,
 }
 
 impl Job {
-    /// Ends a job with another purpose.
+    /// Returns the job for that purpose, and creates it if needed. A job with another purpose is ended first.
     fn of(slot: &mut Option<Self>, purpose: Purpose) -> &mut Self {
         slot.take_if(|it| it.purpose != purpose).iter_mut().for_each(Self::pause);
         let (meter, thread, mirrors, outcome) = Default::default();
@@ -106,7 +109,7 @@ impl Job {
     }
 }
 
-/// Repeats a pass as long as that shortens the next one.
+/// Repeats `pass` until a pass is short, or takes more than half as long as the one before.
 fn converge(mut pass: impl FnMut() -> Result<()>) -> Outcome {
     let (first, mut last) = (Instant::now(), Duration::MAX);
     loop {
@@ -127,14 +130,15 @@ fn converge(mut pass: impl FnMut() -> Result<()>) -> Outcome {
 }
 
 impl Precopy {
-    /// Starts it if that is due, and never waits for it. A `pass` must not wait for the volume's writer.
+    /// Reports on the precopy without waiting for it, and starts passes if they are due. `pass` must not wait for the
+    /// volume's writer.
     pub fn poll(
         &self,
         purpose: Purpose,
         pass: impl Fn(&mut Mirrors, &Meter) -> Result<()> + Send + 'static,
     ) -> Precopied {
         let Ok(mut slot) = self.0.try_lock() else { return Precopied::Partly(Transfer::default()) };
-        // Otherwise a removal and an added folder would end each other's precopy in turn.
+        // A release goes first. Otherwise a removal and an added folder would keep ending each other's precopy.
         if purpose != Purpose::Release && slot.as_ref().is_some_and(|it| it.purpose == Purpose::Release) {
             return Precopied::Partly(Transfer::default());
         }
@@ -161,7 +165,8 @@ impl Precopy {
         Precopied::Partly(job.meter.transfer())
     }
 
-    /// Hands over what has been copied so far. `work` empties the mirrors before it moves or deletes their copies.
+    /// Stops the passes, and hands the mirrors to `work`. `work` must empty them before it moves or
+    /// deletes their copies.
     pub fn finish(&self, purpose: Purpose, work: impl FnOnce(&mut Mirrors) -> Result<()>) -> Result<()> {
         let mut slot = lock(&self.0);
         let job = Job::of(&mut slot, purpose);
@@ -172,7 +177,7 @@ impl Precopy {
         outcome
     }
 
-    /// Ends the writes to the volume, until the next question.
+    /// Stops a precopy that writes to the volume. The next poll resumes it.
     pub fn pause_import(&self) {
         lock(&self.0).iter_mut().filter(|it| it.purpose != Purpose::Release).for_each(Job::pause);
     }

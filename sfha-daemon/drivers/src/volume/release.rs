@@ -1,4 +1,5 @@
-//! The way out: plain folders take the place of the mounts. The image stays under another name, with all its snapshots.
+//! Releases a volume: plain folders take the place of the mounts. The image file stays under another name, with
+//! all its snapshots.
 
 use std::collections::BTreeMap;
 use std::fs::{self, DirBuilder, File};
@@ -27,12 +28,12 @@ use crate::system;
 /// The name of a copy in its [`staging`] folder.
 const COPY: &str = "files";
 
-/// Only root can enter it while a folder is copied there.
+/// Returns the path at which the plain copy of a folder is prepared. Only root can enter it.
 fn staging(folder: &str) -> PathBuf {
     system::beside(folder.as_ref(), "new")
 }
 
-/// It is the host's disk that can be full here, and not the volume.
+/// Turns an error about a full disk into `NoRoom`. During a release, the full disk is the host's and not the volume.
 fn on_host(error: anyhow::Error, left: &[(String, PathBuf)]) -> anyhow::Error {
     match left.iter().min_by_key(|(folder, _)| image::room(&staging(folder))).filter(|_| is_full(&error)) {
         Some((folder, _)) => error.context(NoRoom.about(folder)),
@@ -40,7 +41,7 @@ fn on_host(error: anyhow::Error, left: &[(String, PathBuf)]) -> anyhow::Error {
     }
 }
 
-/// Releases all volumes of a node whose daemon is stopped. Returns what it has done.
+/// Releases all volumes of a node whose daemon is stopped, and returns a report for the operator.
 ///
 /// # Errors
 /// A volume cannot be opened, or a disk lacks room.
@@ -89,7 +90,8 @@ impl Store {
         left.filter_map(|folder| Some((folder.clone(), folders::inside(&self.current()?, &folder)))).collect()
     }
 
-    /// One pass of the precopy. The image keeps its room while the application runs, so a disk that needs it gets no precopy.
+    /// Runs one pass of the precopy for a release. The image file keeps its room while the application runs, so there
+    /// is no precopy if the disk would need that room.
     pub fn precopy_out(&self, mirrors: &mut Mirrors, meter: &Meter) -> Result<()> {
         let (_hold, left) = (self.hold(self.state().newest()), self.unreleased());
         if mirrors.is_empty()
@@ -99,7 +101,7 @@ impl Store {
             return Ok(());
         }
         precopy::catch_up(&self.stage(&left)?.1, mirrors, meter).map_err(|error| on_host(error, &left))?;
-        // The application is not stopped for a release that cannot succeed.
+        // Fail here, so that the application is not stopped for a release that cannot succeed.
         self.check_users(&left)
     }
 
@@ -108,7 +110,7 @@ impl Store {
         in_use.try_for_each(|(folder, _)| survey::other_users(folder, &self.settings().unit).map(drop))
     }
 
-    /// The routes lead through the open folders.
+    /// Creates and opens the staging folders. The returned routes are only valid while those folders stay open.
     fn stage(&self, left: &[(String, PathBuf)]) -> Result<(Vec<Direct>, Vec<Route>)> {
         let stage = |(folder, source): &(String, PathBuf)| {
             parents::create(folder.as_ref(), &self.state().lineage.parents)?;
@@ -127,16 +129,17 @@ impl Store {
             .try_for_each(|it| discard::files(&Direct::entry(&it)?, Reason::Scratch))
     }
 
-    /// Fails if a release would. It changes nothing, and the application may still run.
+    /// Fails if a release would fail. This changes nothing, and the application may still be running.
     pub fn check_release(&self) -> Result<()> {
-        // It does not wait for an import, which the removal is to end.
+        // Do not take the writer: that would wait for a running import, which the removal is meant to end.
         let (_hold, left) = (self.hold(self.state().newest()), self.unreleased());
         self.check_users(&left)?;
         let space = Space::of(self.top())?;
         self.check_room(&left, self.image.allocated().saturating_sub(space.size - space.free))
     }
 
-    /// `freed`: the bytes that the image will give back to its disk first.
+    /// Fails unless the host's disks have room for the plain folders. `freed` is the number of bytes that the image
+    /// file will give back to its disk first.
     fn check_room(&self, left: &[(String, PathBuf)], freed: u64) -> Result<()> {
         let mut needed = BTreeMap::new();
         for (folder, source) in left {
@@ -152,17 +155,20 @@ impl Store {
         Ok(())
     }
 
-    /// Nothing may use the volume afterwards. If it is interrupted, it can be repeated.
+    /// Replaces the mounts with plain folders, and puts the image file away. Nothing may use the volume afterwards. An
+    /// interrupted release can be repeated.
     pub fn release(&self, meter: &Meter) -> Result<impl Sized + use<'_>> {
         self.writer().copy_out(meter)?;
         self.start_containers()?;
         self.unlock_originals(|_| true)?;
-        // The kernel takes seconds to drop its cache of many files. It does so when this is closed, after the reply.
+        // Keep the mount open until after the reply. When it is closed, the kernel takes seconds to drop its
+        // cache of many files.
         let mount = File::open(self.top())?;
         Ok((self.put_away()?, mount))
     }
 
-    /// Unmounts the image, and keeps it under another name. The result keeps all other threads from changing the volume.
+    /// Unmounts the image file and keeps it under another name, or deletes it if it has no data. The returned guard
+    /// keeps all other threads from changing the volume.
     pub fn put_away(&self) -> Result<impl Sized> {
         let turns = (self.writer(), lock(&self.allocated));
         let is_empty = self.state().newest().is_none() && self.kept().is_empty();
@@ -196,7 +202,8 @@ impl Writer<'_> {
             let outcome = self.end_writes(&left).and_then(|()| self.replace_mounts(&left, mirrors, meter));
             outcome.and(self.remove_staged())
         })?;
-        // This node has no files for these, and an empty folder would pass for them.
+        // Remove the placeholders of the folders that this node has no files for. An empty folder would pass
+        // for their data.
         for folder in self.lacking_folders() {
             if folders::content(&folder).is_ok_and(|it| it == Content::Volume) {
                 folders::remove_placeholder(self.top(), &folder)?;
@@ -205,7 +212,8 @@ impl Writer<'_> {
         Ok(())
     }
 
-    /// What is written to an open file after its copy would stay in the image.
+    /// Waits until no file of the volume is open for writing, and stops the containers that have one. A write to an
+    /// open file after its copy would stay behind in the image file.
     fn end_writes(&self, left: &[(String, PathBuf)]) -> Result<()> {
         let Some(current) = self.current() else { return Ok(()) };
         let writers = open_files::writers_in(&current)?;
@@ -232,7 +240,7 @@ impl Writer<'_> {
             if folders::content(folder)? == Content::Volume && folders::mount_on(folder.as_ref()).is_none() {
                 folders::mount_over(source, &Direct::open(folder.as_ref())?)?;
             }
-            // A container that keeps running can only read the old files.
+            // A failure is only logged: a container that keeps running can only read the old files.
             self.stop_containers(folder, |_| true).unwrap_or_else(|error| eprintln!("{error:#}"));
             let inode = staged.join(COPY).symlink_metadata()?.ino();
             self.save(|state| state.released.extend([(folder.clone(), inode)]))?;

@@ -1,4 +1,5 @@
-//! What this node has in folders that are to be replicated, and what else uses them. It changes nothing.
+//! Surveys what this node has in the folders that are to be replicated, and what else uses them. A survey
+//! changes nothing.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -14,12 +15,12 @@ use super::{containers, folders, inventory, mirror, open_files, tree};
 use crate::plan::volume::folder::{Content, must_be_left};
 use crate::plan::volume::state::Handle;
 
-/// A program that closes its file within this time does not keep it open.
+/// A program that closes its file within this time does not count as keeping it open.
 const WRITE_TIME: Duration = Duration::from_secs(3);
 
 const MAX_NAMED: usize = 10;
 
-/// An older daemon names no `unit`, and asks for no users.
+/// Surveys the folders at `paths`. An older daemon names no `unit`, and then the other users are not looked up.
 pub fn survey(name: &str, paths: &[String], unit: Option<&str>) -> Result<Survey, Unfit> {
     let image = Image::of(name);
     let unfit = |error, path: Option<&String>| Unfit { problem: problem(&error), path: path.cloned() };
@@ -46,7 +47,8 @@ pub fn survey(name: &str, paths: &[String], unit: Option<&str>) -> Result<Survey
     Ok(survey)
 }
 
-/// As [`other_users`]. It also fails if a program is in the folder, and no lock could keep it from writing to the original.
+/// As [`other_users`], but also fails if a program is in the folder and no lock could keep it from writing
+/// to the original.
 pub fn check_replaceable(folder: &str, unit: &str) -> Result<FolderUsers> {
     let users = other_users(folder, unit)?;
     let has_visitors = !users.programs.is_empty() && folders::content(folder)? == Content::Files;
@@ -55,7 +57,8 @@ pub fn check_replaceable(folder: &str, unit: &str) -> Result<FolderUsers> {
     Ok(users)
 }
 
-/// Fails if a program that sfha does not stop keeps a file open for writing.
+/// Lists the other containers and programs that use a folder. Fails if a program that sfha does not stop keeps a file
+/// open for writing.
 pub fn other_users(folder: &str, unit: &str) -> Result<FolderUsers> {
     let (containers, mut handles) = (containers::using(folder)?, open_files::find(folder.as_ref()));
     let units = [unit, "sfha.service"].into_iter().filter(|it| !it.is_empty()).map(|it| format!("/{it}"));

@@ -15,14 +15,15 @@ use super::direct::Direct;
 
 pub const BLOCK_BYTES: u64 = 4096;
 
-/// Each folder comes before its entries. What vanishes meanwhile is left out.
+/// Yields all entries of a tree, each folder before its contents. Entries that vanish during the walk are left out.
 pub fn walk(root: &Path) -> impl Iterator<Item = walkdir::Result<(PathBuf, Metadata)>> {
     walk_where(root, |_| true)
 }
 
-/// It has at least the entries with one of these inode numbers. Most others are not looked at.
+/// Yields at least the entries that have one of these inode numbers. Most other entries are not looked at.
 pub fn with_inodes(root: &Path, inodes: HashSet<u64>) -> impl Iterator<Item = Metadata> {
-    // Elsewhere, and for a subvolume, a folder may list an entry with another number than its own.
+    // On other file systems, and for a subvolume, a folder may list an entry under another inode number
+    // than its real one.
     let exact = [EXT4_SUPER_MAGIC, XFS_SUPER_MAGIC, BTRFS_SUPER_MAGIC];
     let lists_inodes = statfs(root).is_ok_and(|it| exact.contains(&it.filesystem_type()));
     let may_match =
@@ -41,7 +42,7 @@ fn walk_where(
         .filter(move |it| !it.as_ref().is_err_and(is_gone))
 }
 
-/// The bytes that a copy of it takes, and the number of its entries.
+/// Returns the bytes that a copy of the tree would take, and the number of its entries.
 pub fn measure(root: &Path) -> (u64, u64) {
     let mut linked = HashSet::new();
     let once =
@@ -49,7 +50,8 @@ pub fn measure(root: &Path) -> (u64, u64) {
     once.fold((0, 0), |(bytes, count), (path, found)| (bytes + size(&path, &found), count + 1))
 }
 
-/// A file with few blocks may have holes, or be on a disk that compresses.
+/// Estimates the bytes of the copy of one entry. A file with few blocks may have holes, or be on a disk
+/// that compresses.
 fn size(path: &Path, found: &Metadata) -> u64 {
     let stored = (found.blocks() * 512).max(if found.is_dir() { BLOCK_BYTES } else { 0 });
     let first_hole = || seek(Direct::open(path).ok()?.file, SeekFrom::Hole(0)).ok();
@@ -60,7 +62,8 @@ pub fn bytes(root: &Path) -> u64 {
     measure(root).0
 }
 
-/// As `chattr +i` and `chattr -i`: not even root can change a locked file, or the entries of a locked folder.
+/// Locks or unlocks an entry, as `chattr +i` and `chattr -i` do. Not even root can change a locked file, or the entries
+/// of a locked folder.
 pub fn set_locked(entry: &Direct, is_locked: bool) -> Result<()> {
     let mut flags = ioctl_getflags(&entry.file)?;
     if flags.contains(IFlags::IMMUTABLE) != is_locked {
@@ -74,7 +77,8 @@ pub fn is_locked(entry: &Direct) -> bool {
     ioctl_getflags(&entry.file).is_ok_and(|it| it.contains(IFlags::IMMUTABLE))
 }
 
-/// A file with several names is left alone: one of them may be outside the folder. Some file systems cannot lock.
+/// Locks or unlocks an entry if its file system can. A file with several names is left alone, because one of them may
+/// be outside the folder.
 pub fn try_lock(path: &Path, found: &Metadata, is_locked: bool) {
     if found.is_dir() || (found.is_file() && found.nlink() == 1) {
         let _ = Direct::open(path).and_then(|it| set_locked(&it, is_locked));

@@ -1,4 +1,4 @@
-//! Copies one file, link, device or folder, without what is in that folder.
+//! Copies one file, link, device or folder. The entries of a folder are not copied.
 
 use std::ffi::OsStr;
 use std::fs::{self, File, Metadata, Permissions};
@@ -20,10 +20,11 @@ use crate::plan::Reason;
 
 const PIECE_BYTES: u64 = 128 << 10;
 
-/// Holds on to the entry that was `found`, without reading it. Another one in its place counts as not found.
+/// Opens the entry that was `found`, without reading it. Fails with `NotFound` if another entry has taken its place.
 pub fn open(path: &Path, found: &Metadata) -> io::Result<File> {
     let file = File::from(raw::open(path, OFlags::PATH | OFlags::NOFOLLOW | OFlags::CLOEXEC, Mode::empty())?);
-    // FUSE may have cached the size from before the last writes, which went through another name of this file.
+    // Force fresh attributes: FUSE may have cached the size from before writes that went through another
+    // name of this file.
     let now =
         raw::statx(&file, "", AtFlags::EMPTY_PATH | AtFlags::STATX_FORCE_SYNC, StatxFlags::BASIC_STATS)?;
     let is_same = now.stx_ino == found.ino()
@@ -31,7 +32,7 @@ pub fn open(path: &Path, found: &Metadata) -> io::Result<File> {
     if is_same { Ok(file) } else { Err(ErrorKind::NotFound.into()) }
 }
 
-/// It leads to that very entry, even if that is a symbolic link.
+/// Returns a path that leads to the open entry itself, even if that entry is a symbolic link.
 pub fn path_of(entry: &File) -> PathBuf {
     format!("/proc/self/fd/{}", entry.as_raw_fd()).into()
 }
@@ -44,7 +45,7 @@ pub fn remove(copy: &Path) -> Result<()> {
     }
 }
 
-/// Returns false if `copy` already is another name of `first`.
+/// Makes `copy` a hard link to `first`. Returns false if it already is one.
 pub fn link(first: &Path, copy: &Path) -> Result<bool> {
     if copy.symlink_metadata().map(|it| it.ino()).ok() == Some(first.symlink_metadata()?.ino()) {
         return Ok(false);
@@ -54,7 +55,8 @@ pub fn link(first: &Path, copy: &Path) -> Result<bool> {
     Ok(true)
 }
 
-/// An earlier copy of a folder or a file is updated. Anything else in its place is removed.
+/// Copies an entry without its attributes. An earlier copy of a folder or file is updated, and anything else at `copy`
+/// is removed first.
 pub fn copy(source: &File, found: &Metadata, copy: &Path, meter: &Meter) -> Result<()> {
     let mut old = copy.symlink_metadata().ok();
     let serves = |it: &Metadata| {
@@ -76,7 +78,8 @@ pub fn copy(source: &File, found: &Metadata, copy: &Path, meter: &Meter) -> Resu
     Ok(())
 }
 
-/// Only writes the pieces that differ, so that a large file needs no second room. Holes stay holes.
+/// Updates `to` by writing only the pieces that differ, so that a large file does not need its room twice.
+/// Holes stay holes.
 fn patch(from: &File, to: &File, old_length: u64, meter: &Meter) -> Result<()> {
     let (length, mut offset) = (from.metadata()?.len(), 0);
     let next_data = |file, offset| match raw::seek(file, raw::SeekFrom::Data(offset)) {
@@ -107,7 +110,8 @@ fn patch(from: &File, to: &File, old_length: u64, meter: &Meter) -> Result<()> {
     Ok(())
 }
 
-/// The owner comes first: to set it clears capabilities and the setuid bit.
+/// Copies the owner, extended attributes, mode and times. The owner is set first, because setting it clears
+/// capabilities and the setuid bit.
 pub fn copy_attributes(source: &File, found: &Metadata, copy: &Path) -> Result<()> {
     lchown(copy, Some(found.uid()), Some(found.gid()))?;
     copy_extended_attributes(&path_of(source), copy)?;
@@ -121,7 +125,7 @@ pub fn copy_attributes(source: &File, found: &Metadata, copy: &Path) -> Result<(
     Ok(raw::utimensat(CWD, copy, &times, AtFlags::SYMLINK_NOFOLLOW)?)
 }
 
-/// ACLs are among them. A new file may have inherited one that its source lacks.
+/// Makes the extended attributes match, including ACLs. A new file may have inherited an ACL that its source lacks.
 fn copy_extended_attributes(source: &Path, copy: &Path) -> Result<()> {
     let (wanted, present) = (fetch(|to| raw::listxattr(source, to))?, fetch(|to| raw::llistxattr(copy, to))?);
     for name in names(&present).filter(|name| is_removable(name) && names(&wanted).all(|it| it != *name)) {
@@ -129,7 +133,8 @@ fn copy_extended_attributes(source: &Path, copy: &Path) -> Result<()> {
     }
     for name in names(&wanted) {
         match raw::lsetxattr(copy, name, &fetch(|to| raw::getxattr(source, name, to))?, XattrFlags::empty()) {
-            // The other file system has no such attributes. Without its ACL, a file could be open to more users.
+            // Skip an attribute that the target file system does not support, unless it is an ACL: without its ACL, a
+            // file could be open to more users.
             Err(Errno::OPNOTSUPP) if !name.as_bytes().starts_with(b"system.posix_acl") => {}
             Err(Errno::NOSPC) => bail!("the attribute {} is too large, or the disk is full", name.display()),
             Err(error) => bail!("cannot copy the attribute {}: {error}", name.display()),
@@ -139,7 +144,8 @@ fn copy_extended_attributes(source: &Path, copy: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Others, such as the labels of SELinux and the ACLs of NFS, are given to each file by its host.
+/// Whether an attribute may be removed from the copy. The host gives each file the others, such as SELinux
+/// labels and NFS ACLs.
 fn is_removable(name: &OsStr) -> bool {
     ["user.", "trusted.", "system.posix_acl", "security.capability"]
         .iter()
@@ -150,7 +156,7 @@ fn names(list: &[u8]) -> impl Iterator<Item = &OsStr> {
     list.split(|byte| *byte == 0).filter(|it| !it.is_empty()).map(OsStr::from_bytes)
 }
 
-/// Returns nothing if there is no such attribute, or none at all.
+/// Reads an attribute or the list of attributes. The result is empty if the attribute is absent or unsupported.
 fn fetch(call: impl Fn(&mut [u8]) -> rustix::io::Result<usize>) -> Result<Vec<u8>> {
     let mut bytes = vec![0; 256];
     loop {
