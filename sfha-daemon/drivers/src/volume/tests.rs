@@ -35,7 +35,7 @@ pub fn isolate() {
     );
 }
 
-/// An empty volume for a folder that has one file.
+/// Creates an empty volume, and a folder with one file for it to import.
 fn new_volume(folder: &str) -> Store {
     isolate();
     sh(&format!("mkdir -p {folder}; echo first >{folder}/file"));
@@ -43,7 +43,7 @@ fn new_volume(folder: &str) -> Store {
     open(&[folder])
 }
 
-/// As after a restart of the unit.
+/// Opens the volume, as after a restart of its unit.
 fn open(folders: &[&str]) -> Store {
     Store::open("app", settings(folders)).unwrap()
 }
@@ -59,7 +59,7 @@ fn start(store: Store) -> Store {
     store
 }
 
-/// Returns the label of the snapshot.
+/// Stops the primary, and returns the label of its last snapshot.
 fn stop(store: &Store) -> String {
     store.memory().active_since = Some(std::time::Instant::now());
     primary::seal(&store.writer()).unwrap();
@@ -96,7 +96,7 @@ fn no_user_reaches_files_that_their_parent_has_hidden() {
     let rights = || sh("stat -c '%u %a' /srv/alice");
     on_another_node("");
     assert_eq!(rights(), "33 750");
-    // As 0.4.0 has left it.
+    // The parent has the default rights, as 0.4.0 creates it.
     on_another_node("mkdir -m 755 /srv/alice");
     store.correct_parents().unwrap();
     assert_eq!(rights(), "33 750");
@@ -146,7 +146,7 @@ fn a_new_folder_only_counts_once_it_is_imported_and_outlasts_a_restore() {
     assert_eq!(sh("cd /var/lib/sfha-volumes/app/live/srv; cat a/file b/file"), "first\nnew");
 }
 
-/// A shell that has run `first`, and runs `then` once it is waited for.
+/// Starts a shell that runs `first` at once, and `then` when it is waited for.
 fn waiting_shell(first: &str, then: &str) -> std::process::Child {
     use std::process::Stdio;
     let script = format!("{first}; echo; read -r _; {then}");
@@ -160,7 +160,7 @@ fn waiting_shell(first: &str, then: &str) -> std::process::Child {
     child
 }
 
-/// Lets such a shell run up to its next `echo`.
+/// Lets a shell of `waiting_shell` run up to its next `echo`.
 fn go_on(shell: &mut std::process::Child) {
     shell.stdin.as_mut().unwrap().write_all(b"\n").unwrap();
     shell.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
@@ -214,7 +214,7 @@ fn no_program_writes_to_the_renamed_original() {
 #[test]
 #[ignore = "needs root"]
 fn an_original_that_cannot_be_locked_is_only_given_up_once_no_program_is_in_it() {
-    // The first has a hard link, and the file system of the second has no locks.
+    // Neither folder can be locked: the first has a hard link, and the file system of the second has no locks.
     for (folder, prepare) in [
         ("/srv/a", "ln /srv/a/file /srv/a/link"),
         ("/srv/b", "mount -t ramfs none /srv; mkdir /srv/b; echo first >/srv/b/file"),
@@ -310,7 +310,7 @@ fn an_interrupted_import_gives_the_folder_back() {
     open(&["/srv/a"]).writer().tidy_import().unwrap();
     assert_eq!(sh("touch /srv/a/new; ls /srv; cat /srv/a/file"), "a\nfirst");
 
-    // The same just before the exchange: with the mount, after a boot, and with the placeholder unlocked.
+    // Interruptions just before the exchange: with the mount in place, after a boot, and with the placeholder unlocked.
     for placeholder in ["mount --bind /var/lib/sfha-volumes/app/kept", "chattr +i", "true"] {
         let store = open(&["/srv/a"]);
         let original =
@@ -321,7 +321,7 @@ fn an_interrupted_import_gives_the_folder_back() {
         assert_eq!(sh("ls /srv; cat /srv/a/file"), "a\nfirst");
     }
 
-    // A single file, where names cannot be exchanged.
+    // An interrupted import of a single file, on a file system that cannot exchange names.
     let store = open(&["/srv/a/file"]);
     let original =
         serde_json::from_str(r#"{"folder": "/srv/a/file", "kept": "/srv/a/old", "handles": []}"#).unwrap();
@@ -348,7 +348,7 @@ fn a_release_is_refused_without_room_and_can_be_repeated() {
     assert_eq!(sh("! mountpoint -q /srv/a && cat /srv/a/file"), "first\nsecond");
 }
 
-/// Replicates many folders and single files. Returns them, and a file in each.
+/// Sets up a volume for many folders and single files. Returns the volume, and one file to write to for each of them.
 fn many_places() -> (Store, Vec<String>) {
     new_volume("/srv/0");
     let logs = Vec::from_iter((0..16).map(|number| format!("/srv/{number}/log")));
@@ -358,7 +358,7 @@ fn many_places() -> (Store, Vec<String>) {
     (open(&Vec::from_iter(places)), logs)
 }
 
-/// Another process appends to these files during `work`. Each write that was accepted must be in its file afterwards.
+/// Has another process append to `logs` during `work`, and checks that each accepted write is in its file afterwards.
 fn assert_no_write_is_lost(logs: &[String], work: impl FnOnce()) {
     let script = format!(
         "n=0; until [ -e /run/done ]; do for it in {}; do printf x >>$it && n=$((n + 1)); done; done 2>/dev/null; echo $n",
@@ -377,7 +377,7 @@ fn a_write_during_the_last_step_of_an_import_is_refused_or_kept() {
     assert_no_write_is_lost(&logs, || drop(start(store)));
 }
 
-/// FUSE stands for NFS and for ZFS before 2.2. It is unmounted when the shell is dropped.
+/// Puts `/srv` on FUSE, which stands in for NFS and for ZFS before 2.2. Dropping the returned shell unmounts it.
 fn without_exchange_or_locks() -> std::process::Child {
     waiting_shell("mkdir /run/srv; mv /srv/* /run/srv; bindfs /run/srv /srv || exit", "umount -l /srv")
 }
@@ -387,7 +387,8 @@ fn without_exchange_or_locks() -> std::process::Child {
 fn no_write_is_hidden_below_a_mount_where_names_cannot_be_exchanged() {
     let (store, logs) = many_places();
     let mut mounted = without_exchange_or_locks();
-    // It writes to each file until that is read-only, and creates what is missing. A shell's `mkdir` would be too slow.
+    // The script writes to each file until it is read-only, and creates what is missing. A shell's `mkdir`
+    // would be too slow.
     let append = r#"for $log (@ARGV) { do { mkdir $log =~ s|/log||r; $! = 0; open IT, ">>", $log and $n += syswrite IT, "x" and close IT }
         until $!{EROFS} or -e "/run/done" } print $n"#;
     let writer = std::thread::spawn(move || sh(&format!("perl -e '{append}' {}", logs.join(" "))));
@@ -398,7 +399,7 @@ fn no_write_is_hidden_below_a_mount_where_names_cannot_be_exchanged() {
     assert!(mounted.wait().unwrap().success());
 }
 
-/// A program could create its own there, and its files would get other names.
+/// If the name were free, a program could create its own folder there, and its files would be renamed.
 #[test]
 #[ignore = "needs root"]
 fn the_name_of_a_folder_is_never_free_during_its_import() {
@@ -409,7 +410,7 @@ fn the_name_of_a_folder_is_never_free_during_its_import() {
     let mut buffer = [std::mem::MaybeUninit::uninit(); 4096];
     let mut events = Reader::new(watcher, &mut buffer);
     let created = Vec::from_iter(std::iter::from_fn(|| Some(events.next().ok()?.file_name()?.to_owned())));
-    // Only the placeholder, under the name that it then exchanges with the folder.
+    // Only the placeholder is created, under the name that it then exchanges with the folder.
     assert!(matches!(&created[..], [only] if only.to_bytes().starts_with(b"a.sfha-old-")), "{created:?}");
 }
 

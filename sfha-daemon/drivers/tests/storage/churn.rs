@@ -11,7 +11,7 @@ use rustix::fs::{self as raw, CWD, FallocateFlags, RenameFlags, XattrFlags};
 
 const BLOCK: u64 = 4096;
 
-/// Many of them fail, because their file is missing or is of another type.
+/// Applies `count` random operations. Many of them fail, because their file is missing or is of another type.
 pub fn churn(root: &Path, random: &mut Rng, count: usize) {
     (0..count).for_each(|_| drop(operate(root, random)));
 }

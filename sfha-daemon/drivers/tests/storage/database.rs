@@ -25,7 +25,8 @@ impl Database {
         hosts.map(|host| Self { host, generation: 1.into(), unit, peer: peers.pop().unwrap() })
     }
 
-    /// Except in `lead`, the other host is the primary. `more` has further variables.
+    /// Calls the driver, and returns its exit status and output. Except in `lead`, the other host is the primary.
+    /// `more` has further environment variables.
     pub fn attempt(&self, verb: &str, more: &str) -> (i32, String) {
         let (Self { unit, peer, .. }, own, generation) = (self, self.host.address, self.generation.get());
         let primary = if verb == "lead" { own } else { *peer };

@@ -8,7 +8,7 @@ use crate::host::wait_for;
 use crate::unit::{TOP, Unit};
 use crate::volumes::copied;
 
-/// It leads, and its volumes have a disk of their own.
+/// Returns a primary whose volumes have a disk of their own.
 fn on_disk(file_system: &str) -> Unit {
     let [unit, _] = Unit::pair();
     unit.host.sh("truncate -s 1G /run/lib; mkfs.ext4 -q /run/lib; mount /run/lib /var/lib");
@@ -21,10 +21,11 @@ fn on_disk(file_system: &str) -> Unit {
 #[test]
 #[ignore = "needs root"]
 fn a_stalled_disk_is_named_until_it_answers_again() {
-    // The first freezes the file system of the image. The second freezes what is below its device, which then takes no request.
+    // The first path freezes the file system of the image file. The second freezes the one below that file system's
+    // device, which then takes no requests.
     let stall = |path: &str| {
         let unit = on_disk("ext4");
-        // It thaws by itself, because a frozen disk would outlast a failed test.
+        // The script thaws the disk by itself, because a frozen disk would outlast a failed test.
         let freeze = format!(
             "cd {path}; fsfreeze -f .; touch /run/frozen /srv/app/new & timeout 50 cat || true; fsfreeze -u ."
         );
@@ -106,7 +107,7 @@ fn the_flush_before_a_move_gives_the_copy_of_an_idle_volume_something_to_write()
     assert!(second.position().stored > before);
 }
 
-/// Databases write like this. Only the first size has mixed chunks.
+/// Databases write in this pattern. Only the first of the two sizes has mixed chunks.
 #[test]
 #[ignore = "needs root"]
 fn synced_writes_into_scattered_reservations_survive_a_power_cut() {
@@ -116,7 +117,7 @@ fn synced_writes_into_scattered_reservations_survive_a_power_cut() {
         unit.megabytes.set(megabytes);
         unit.import("true");
         unit.lead(1);
-        // No snapshot may commit the writes, or keep the deleted files.
+        // Stop the process of the volume, so that no snapshot commits the writes or keeps the deleted files.
         unit.in_folder(&format!(
             "pkill -STOP -x sfhad
             seq -f 'falloc %.0f' 0 4096 16384000 | sed 's/$/ 4k/' | xfs_io -f file; sync -f .

@@ -9,7 +9,8 @@ use std::time::{Duration, Instant};
 
 const MAX_WAIT: Duration = Duration::from_secs(60);
 
-/// The shell stays as the first process, which collects orphans, until its input is closed.
+/// The script that boots a host. Its shell stays as the first process, which collects orphans, until its
+/// input is closed.
 const BOOT: &str = r#"mount -t tmpfs -o mode=755 none /run; mkdir /run/sfha
     touch /run/sfhad; mount --bind "$0" /run/sfhad
     for it in etc usr; do
@@ -44,7 +45,7 @@ impl Host {
         hosts
     }
 
-    /// `root` has another Debian.
+    /// Makes this host use the btrfs programs of the Debian system at `root`.
     fn use_btrfs_of(&self, root: &str) {
         let loader =
             format!("{root}/usr/lib/*-linux-gnu/ld-linux* --library-path {root}/usr/lib/*-linux-gnu");
@@ -65,7 +66,7 @@ impl Host {
         Self { address: [192, 0, 2, number].into(), namespaces }
     }
 
-    /// Where the test finds a file of this host.
+    /// Returns the path at which the test can reach a file of this host.
     pub fn path(&self, path: impl AsRef<Path>) -> PathBuf {
         format!("/proc/{}/root{}", self.namespaces.id(), path.as_ref().display()).into()
     }
@@ -108,7 +109,7 @@ impl Host {
 
 impl Drop for Host {
     fn drop(&mut self) {
-        // This closes its input.
+        // `wait` closes the input of the shell, which ends the host.
         self.namespaces.wait().unwrap();
     }
 }

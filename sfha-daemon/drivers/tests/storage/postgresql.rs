@@ -14,7 +14,7 @@ fn start(server: &Database) {
     run(server);
 }
 
-/// Without the driver, which would make it a replica.
+/// Starts the server without the driver, which would make it a replica.
 fn run(server: &Database) {
     server.host.sh(&format!(r#"{CONTROL} -o "$(cut -d= -f2- /run/sfha-{UNIT}.env)" start"#));
 }
@@ -36,7 +36,7 @@ fn checksum(server: &Database, folder: &str) -> String {
     server.host.sh(&format!("tar --sort=name --mtime=@0 -cC {folder} . | cksum"))
 }
 
-/// The first one leads. The second is stopped, and has a database of its own.
+/// Returns two servers. The first leads. The second is stopped, and has a database of its own.
 fn installed() -> [Database; 2] {
     let servers = Database::pair(UNIT);
     for Database { host, .. } in &servers {
@@ -67,7 +67,7 @@ fn replicated() -> [Database; 2] {
     [first, second]
 }
 
-/// The second one leads. The first is stopped, and has a row that the second lacks.
+/// Returns two servers. The second leads. The first is stopped, and has a row that the second lacks.
 fn diverged() -> [Database; 2] {
     let [first, second] = replicated();
     stop(&second);
@@ -191,7 +191,7 @@ fn the_primary_holds_its_log_until_a_new_copy_streams_and_only_up_to_a_limit() {
     second.host.sh(&format!("grep -rqF by-hand {DATA}.sfha-old-*"));
 }
 
-/// The database takes more than is free on its disk.
+/// As `diverged`, but the first database is larger than the free room on its disk.
 fn crowded() -> [Database; 2] {
     let [first, second] = diverged();
     first.host.sh(&format!(
@@ -238,16 +238,16 @@ fn a_failed_rewind_is_followed_by_a_full_copy() {
     assert_eq!(checksum(&first, &format!("{DATA}.sfha-old-*")), before);
 }
 
-/// The first one is lost while it sends a large record. The second has not replayed the write before that, and lets no
-/// superuser in.
+/// Returns two servers, of which the first was lost while it sent a large record. The second has not replayed the write
+/// before that record, and lets no superuser in.
 fn lost_within_a_record() -> [Database; 2] {
     let [first, second] = replicated();
     first.call("lead", &format!("SFHA_WAIT_FOR={}", second.host.address));
     sql(&second, "select pg_wal_replay_pause()");
-    // The replay reads ahead, up to 512 kB.
+    // The filler keeps the next write out of the replay's read-ahead, which is up to 512 kB.
     sql(&first, "create table filler as select generate_series(1, 30000)");
     sql(&first, "insert into words values ('acknowledged')");
-    // Without these, only full segments are flushed.
+    // With these processes stopped, only full segments are flushed.
     first.host.sh("pkill -STOP -f '^postgres.*(writer|autovacuum|checkpointer)'");
     let end =
         sql(&first, "select div(pg_logical_emit_message(false, '', repeat('x', 1500000)) - '0/0', 8192)");
@@ -287,7 +287,7 @@ fn a_replica_that_cannot_replay_an_acknowledged_write_does_not_lead() {
     assert_eq!(second.attempt("lead", ""), (1, "damaged-log".into()));
     wait_for(true, || second.call("position", "").lines().any(|it| it == "restart"));
 
-    // The core now prefers an intact copy, from which this one gets the rest.
+    // The core would prefer an intact copy at this point, and the damaged one gets the rest from it.
     admit_superuser(&second);
     stop(&second);
     start(&second);
@@ -297,7 +297,7 @@ fn a_replica_that_cannot_replay_an_acknowledged_write_does_not_lead() {
     first.take_over_from(&second);
     sql(&first, "insert into words values ('newer')");
     start(&second);
-    // Whether it gets past the half record without a rebuild depends on the version of PostgreSQL.
+    // Whether the replica gets past the half record without a rebuild depends on the version of PostgreSQL.
     wait_for(0, || {
         let (status, _) = second.attempt("follow", "");
         if status == OUTDATED {
@@ -348,7 +348,7 @@ fn a_primary_whose_disk_stalls_counts_as_hung_although_it_answers() {
            timeout 30 sh -c "until {PSQL} -c 'select wait_event from pg_stat_activity' | grep -x WALWrite; do :; done""#
     ));
     let answer = first.attempt("position", "");
-    // Before any assertion: nothing could end the frozen processes.
+    // Thaw before any assertion, because nothing could end the frozen processes after a failure.
     first.host.sh(&format!("fsfreeze --unfreeze {DATA}/pg_wal"));
     assert_eq!(answer, (1, "hung".into()), "{printed}");
     first.call("position", "");
@@ -357,7 +357,7 @@ fn a_primary_whose_disk_stalls_counts_as_hung_although_it_answers() {
 
 fn a_primary_says_that_it_recovers_from_a_crash(first: &Database) {
     let writer = sql(first, "select pid from pg_stat_activity where backend_type = 'walwriter'");
-    // The recovery waits for this pipe, as that of a large database does for its disk.
+    // The recovery waits for this pipe, as the recovery of a large database waits for its disk.
     first.host.sh(&format!(
         "mkfifo -m 644 {DATA}/backup_label; kill -KILL {writer}
          timeout 30 sh -c 'until grep -q was.interrupted /var/log/postgresql/*main.log; do sleep 0.05; done'"

@@ -11,7 +11,7 @@ use crate::volumes::{SUM, copied};
 const FILES: &str = "yes | head -c 20M >large; echo old | tee changed gone";
 const CHANGES: &str = "echo new | tee changed added >/dev/null; rm gone";
 
-/// On tmpfs, all contents would be compared.
+/// Returns a unit whose folder has `FILES` on ext4. On tmpfs, the last pass would compare all contents.
 fn with_files() -> Unit {
     let [unit, _] = Unit::pair();
     unit.host.sh("truncate -s 200M /run/srv; mkfs.ext4 -q /run/srv; mount /run/srv /srv; mkdir /srv/app");
@@ -23,7 +23,7 @@ fn precopy_in(unit: &Unit) -> Precopied {
     unit.exchange(&Request::PrecopyIn { settings: unit.settings(), origins: [].into() })
 }
 
-/// Returns whether it has read the large file for that.
+/// Starts the volume, and returns whether its import has read the large file.
 fn start(unit: &Unit) -> bool {
     let read = || unit.host.sh("sed -n 's/^rchar: //p' /proc/$(pgrep -ox sfhad)/io").parse::<u64>().unwrap();
     let before = read();
@@ -66,7 +66,7 @@ fn an_added_folder_is_copied_before_the_service_stops() {
     unit.lead(1);
     unit.host.sh(&format!("mkdir /srv/more; cd /srv/more; {FILES}"));
     unit.added.set(Some("/srv/more"));
-    // A removal goes first, until it is cancelled.
+    // The precopy of a removal has priority until it is cancelled.
     wait_for((Precopied::Ready, Done), || {
         (unit.exchange::<Precopied>(&Request::PrecopyOut), unit.order(Order::Confirm))
     });

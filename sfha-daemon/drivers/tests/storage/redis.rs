@@ -29,7 +29,7 @@ fn stop(server: &Database) {
     kill(server, "TERM");
 }
 
-/// The first one leads, and the second follows. Each has the key `common`.
+/// Returns two servers that both have the key `common`. The first leads, and the second follows.
 fn replicated(setting: &str) -> [Database; 2] {
     let [first, second] = Database::pair("redis-server.service");
     for Database { host, .. } in [&first, &second] {

@@ -33,7 +33,7 @@ fn an_almost_full_volume_only_gives_up_the_snapshot_that_holds_a_deleted_file() 
 #[ignore = "needs root"]
 fn a_volume_grows_by_itself_as_far_as_its_smallest_host_allows() {
     let [first, second] = Unit::pair();
-    // A copy has such an odd size if it has read its primary's in the middle of a growth.
+    // A copy gets an odd size like 2560 MB if it reads its primary's size in the middle of a growth.
     for (unit, size, megabytes) in [(&first, "9G", 2048), (&second, "4608M", 2560)] {
         unit.add_disk("xfs", size);
         unit.megabytes.set(megabytes);

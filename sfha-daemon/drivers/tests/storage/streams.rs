@@ -4,7 +4,8 @@ use crate::churn::{churn, describe};
 use crate::unit::Unit;
 use crate::volumes::{SUM, copied};
 
-/// A rejected stream is sent again in another form, so equal files do not show it.
+/// Checks the log for rejected streams. Equal files would not prove that there were none, because a rejected stream is
+/// sent again in another form.
 fn assert_nothing_rejected(unit: &Unit) {
     assert_eq!(unit.host.attempt("grep btrfs /run/log").1, "");
 }
@@ -53,7 +54,7 @@ fn a_copy_that_rejects_a_compact_stream_gets_a_plain_one() {
 #[ignore = "needs root"]
 fn random_operations_arrive_whole_while_the_roles_change() {
     let [mut from, mut to] = Unit::pair();
-    // One of each layout.
+    // Give the second volume separate chunks, so that both layouts are tested.
     to.add_disk("xfs", "9G");
     to.megabytes.set(4096);
     from.import("true");

@@ -17,15 +17,15 @@ use crate::host::{Host, wait_for};
 
 pub const TOP: &str = "/var/lib/sfha-volumes/app";
 
-/// Its volume has the folder `/srv/app`.
+/// The process of a volume that has the folder `/srv/app`.
 pub struct Unit {
     pub host: Host,
     pub megabytes: Cell<u64>,
     pub auto_grow: Cell<bool>,
-    /// A second folder.
+    /// A second folder of the volume.
     pub added: Cell<Option<&'static str>>,
     peer: IpAddr,
-    /// Each new connection to the other host breaks once it has brought so many bytes.
+    /// Each new connection to the other host breaks once it has received this many bytes.
     limit: Arc<AtomicU64>,
 }
 
@@ -128,7 +128,7 @@ impl Unit {
         }
     }
 
-    /// A planned move.
+    /// Makes this copy the primary by a planned move.
     #[track_caller]
     pub fn take_over_from(&self, primary: &Self) {
         primary.stop();
@@ -143,7 +143,7 @@ impl Unit {
         self.host.sh(&format!("cd /srv/app; {script}"))
     }
 
-    /// What `btrfs receive` has read since the last call. The first call only begins to count.
+    /// Returns how many bytes `btrfs receive` has read since the last call. The first call only starts the count.
     pub fn received_bytes(&self) -> u64 {
         self.wrap_receive("tee -a /run/streams");
         self.host.sh("touch /run/streams; wc -c </run/streams; : >/run/streams").parse().unwrap()
@@ -167,7 +167,7 @@ impl Unit {
         wait_for((Answer::Done, true), || (self.follow(), self.position().stored >= goal));
     }
 
-    /// The byte from which each full copy has begun.
+    /// Returns the offset at which each full copy has begun.
     pub fn full_copies(&self) -> Vec<u64> {
         self.host.sh("sed -n 's/.*from byte //p' /run/log").lines().map(|it| it.parse().unwrap()).collect()
     }

@@ -11,7 +11,7 @@ use crate::unit::{TOP, Unit};
 
 pub const SUM: &str = "tar --sort=name --numeric-owner --mtime=@0 -c . | md5sum";
 
-/// The first one leads. The second has a copy, and does not follow yet.
+/// Returns two units. The first leads. The second has a copy, but does not follow yet.
 pub fn copied(script: &str) -> [Unit; 2] {
     let [first, second] = Unit::pair();
     first.import(script);
@@ -102,7 +102,7 @@ fn half_a_stream_never_counts_and_a_full_copy_resumes() {
     assert!(second.full_copies()[1] > 2 << 20);
 
     let before = first.in_folder(SUM);
-    // No snapshot may have only the beginning of the file.
+    // Restart the unit first, so that no snapshot has only the beginning of the file.
     first.restart();
     first.in_folder("head -c 4M /dev/urandom >file");
     first.stop();
@@ -167,7 +167,8 @@ fn a_missing_image_is_not_replaced_by_an_empty_one() {
     }
 }
 
-/// Its file was `imported`, then `undone` by a restore, `snapshotted`, and `last` after the last snapshot.
+/// The file in the image has had four contents: `imported`, `undone` (which a restore undid), `snapshotted`, and `last`
+/// (written after the last snapshot).
 #[test]
 #[ignore = "needs root"]
 fn a_volume_of_the_last_release_opens_whole() {
@@ -230,9 +231,9 @@ fn a_backup_sees_one_moment_through_restarts_and_a_move() {
     first.in_folder("echo new >file");
     second.take_over_from(&first);
     first.catch_up_with(&second);
-    // The snapshot of a program that has ended goes, and the other one stays.
+    // The snapshot of a program that has ended is deleted, and that of the running backup stays.
     let running = first.host.sh(&format!("ls {TOP}/lent; /run/sfhad volume-run app true"));
-    // A snapshot that was deleted can stay readable where it is mounted.
+    // Check the list itself, because a deleted snapshot can stay readable where it is mounted.
     assert_ne!(running, "");
     wait_for(running, || first.host.sh(&format!("ls {TOP}/lent")));
     for ended in backups.map(|it| it.wait_with_output().unwrap()) {

@@ -1,5 +1,5 @@
-//! The real planner on a model of a disk. A seed draws a story of writes, failovers and orders. Some orders are also tried with a
-//! fault at each of their calls, on either side of a stream, and are then repeated.
+//! Runs the real planner on a model of a disk. Each seed generates a story of writes, failovers and orders. Some orders
+//! are also tried with a fault at each of their calls, on either side of a stream, and are then repeated.
 //!
 //! `SFHA_DISK_SEEDS=N` runs more seeds. `SFHA_DISK_SEED=N` repeats one, and prints its story.
 
@@ -16,7 +16,7 @@ use world::{Order, World};
 
 const SEEDS: u64 = 100;
 
-/// Each has found a fault that the usual ones miss.
+/// Seeds that have each found a bug that the usual seeds miss.
 const RARE_SEEDS: [u64; 1] = [599];
 
 const EVENTS: usize = 120;
@@ -92,7 +92,8 @@ impl Story {
         }
     }
 
-    /// The old primary is not stopped. The core chooses any copy that has a position and the record's identity.
+    /// Fails over without stopping the old primary. The core may choose any copy that has a position and the
+    /// record's identity.
     fn fail_over(&mut self, to: usize) {
         self.insist(to, &Order::Start);
         let [old, new] = [self.world.primary, to].map(|it| self.world.nodes[it].recorded().lineage.data_id);
@@ -126,7 +127,7 @@ impl Story {
         assert_eq!(self.world.has_position(node), had_position, "a restore has dropped a folder");
     }
 
-    /// Once the faults are over, each copy catches up.
+    /// Checks that each copy catches up once the faults are over.
     fn heal(&mut self) {
         let primary = self.world.primary;
         self.promote(primary);
@@ -147,7 +148,8 @@ impl Story {
         self.world.check();
     }
 
-    /// The story goes on after the order, or after one of its failures.
+    /// Carries out an order, and may also try it with faults. The story goes on from the last faulty attempt,
+    /// if there is one.
     fn order(&mut self, node: usize, order: &Order) {
         let mut whole = self.world.clone();
         self.print(format_args!("{node}: {order:?}"));
@@ -183,7 +185,7 @@ impl Story {
     }
 }
 
-/// An interrupted order that is given again ends as the `whole` one did.
+/// Checks that an interrupted order, when it is given again, has the same result as in `whole`, where it had no fault.
 fn repeat(mut world: World, node: usize, order: &Order, whole: &World) {
     let outcome = world.carry_out(node, order);
     world.check();

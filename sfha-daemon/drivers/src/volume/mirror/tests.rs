@@ -1,4 +1,4 @@
-//! Copies from real file systems, while their files change.
+//! Tests that copy folders from real file systems while the files change.
 
 #[path = "../../../tests/storage/churn.rs"]
 mod churn;
@@ -26,7 +26,7 @@ fn catch_up(mirror: &mut Mirror) {
     mirror.catch_up(FROM.as_ref(), TO.as_ref(), &Meter::default()).unwrap();
 }
 
-/// Returns how many bytes it has read.
+/// Runs the last pass and checks the copy. Returns how many bytes the pass has read.
 #[track_caller]
 fn finish(mut mirror: Mirror) -> u64 {
     let meter = Meter::default();
@@ -68,7 +68,7 @@ fn the_last_pass_only_reads_changed_files_and_sees_a_write_to_a_dirty_mapped_pag
             libc::mmap(std::ptr::null_mut(), 1, libc::PROT_WRITE, libc::MAP_SHARED, file.as_raw_fd(), 0)
         };
         assert_ne!(page, libc::MAP_FAILED);
-        // SAFETY: that byte stays mapped.
+        // SAFETY: the byte at `page` stays mapped.
         let (write, mut mirror) =
             (|byte| unsafe { page.cast::<u8>().write_volatile(byte) }, Mirror::default());
         write(b'1');

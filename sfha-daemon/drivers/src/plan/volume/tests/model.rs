@@ -1,4 +1,5 @@
-//! A model of a volume's btrfs, with the traps that `docs/architecture.md` lists. Any call can fail, or be the last one.
+//! A model of a volume's btrfs, with the traps that `docs/architecture.md` lists. Any call can fail, or be the last
+//! before the process ends.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -23,14 +24,14 @@ pub type Files = [Option<Writes>; 2];
 #[derive(Debug, Clone, Copy)]
 pub struct Tree {
     pub files: Files,
-    /// What is in a nested subvolume, which no snapshot has.
+    /// The writes in a nested subvolume, which no snapshot has.
     pub nested: Writes,
     pub is_writable: bool,
-    /// Half a stream leaves a tree that looks like any other.
+    /// False after half a stream, which leaves a tree that looks like any other.
     pub is_complete: bool,
     /// Another program has a file open for writing.
     pub is_open: bool,
-    /// The next commit counts it as changed.
+    /// The next commit counts the tree as changed.
     pub is_dirty: bool,
     version: Version,
 }
@@ -41,7 +42,7 @@ pub type Trees = BTreeMap<Subvolume, Tree>;
 pub enum Fault {
     Kill,
     PowerCut,
-    /// The kernel has just committed by itself.
+    /// A power cut just after the kernel has committed by itself.
     LatePowerCut,
     /// This call fails, and has no effect.
     Error,
@@ -57,12 +58,12 @@ pub const FAULTS: [Fault; 6] =
 #[derive(Clone, Default)]
 pub struct Btrfs {
     pub trees: Trees,
-    /// What a power cut leaves.
+    /// The trees that survive a power cut.
     pub durable: Trees,
     pub state: State,
     pub is_tight: bool,
     pub seconds: u64,
-    /// For transactions, subvolumes and random numbers.
+    /// The source of transaction numbers, subvolume IDs and random numbers.
     counter: u64,
 }
 
@@ -152,7 +153,7 @@ pub struct Model {
     pub btrfs: RefCell<Btrfs>,
     memory: Mutex<Memory>,
     epoch: Instant,
-    /// It strikes at the call with that number.
+    /// The number of the call at which a fault strikes, and that fault.
     pub fault: Cell<Option<(usize, Fault)>>,
     pub calls: Cell<usize>,
 }
@@ -175,7 +176,7 @@ impl Model {
         Self { btrfs: btrfs.into(), memory: memory.into(), epoch, fault: None.into(), calls: 0.into() }
     }
 
-    /// Ends the fault. If it has ended the process, another one starts.
+    /// Clears the fault. If the fault has ended the process, a new process starts.
     pub fn recover(&self) {
         let (now, mut btrfs) = (self.instant(), self.btrfs.borrow_mut());
         let Some((_, fault @ (Fault::Kill | Fault::PowerCut | Fault::LatePowerCut))) = self.fault.take()

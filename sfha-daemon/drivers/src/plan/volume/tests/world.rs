@@ -23,11 +23,11 @@ pub enum Order {
     Start,
     Lead,
     Upkeep,
-    /// Each snapshot would free some.
+    /// Makes room, on the assumption that deleting any snapshot would free some.
     MakeRoom,
     Seal,
     AllowEdits,
-    /// The primary takes so many snapshots while the stream stalls.
+    /// The primary takes `stall` snapshots while the stream stalls.
     Follow {
         stall: usize,
     },
@@ -42,11 +42,11 @@ pub enum Order {
 #[derive(Clone)]
 pub struct World {
     pub nodes: [Model; 3],
-    /// That of the cluster's record.
+    /// The primary that the cluster's record names.
     pub primary: usize,
     /// The node on which the operator has added the second folder.
     pub source: Option<usize>,
-    /// By label, the snapshots that the primary must have, and until when.
+    /// The labels of the snapshots that the primary must have, each with the time until which it must.
     pub pinned: BTreeMap<String, i64>,
     acknowledged: Writes,
     last_write: Writes,
@@ -102,7 +102,8 @@ impl World {
             .for_each(|it| it.memory().settings.volume.folders = FOLDERS.map(String::from).into());
     }
 
-    /// A program writes to `live` and syncs that file. After a power cut, btrfs replays it without counting it as a change.
+    /// Simulates a program that writes to `live` and syncs that file. After a power cut, btrfs replays such a write
+    /// without counting it as a change.
     pub fn write(&mut self, node: usize, place: impl Fn(&mut Tree) -> Option<&mut Writes>) {
         let btrfs = &mut *self.nodes[node].btrfs.borrow_mut();
         let is_mounted = self.nodes[node].recorded().live != Live::Unused;
@@ -246,7 +247,7 @@ impl World {
         }
     }
 
-    /// All of it must hold whether or not the power is cut now.
+    /// Checks the invariants, which must hold whether or not the power is cut at this moment.
     pub fn check(&self) {
         let mut reachable = 0;
         for disk in &self.nodes {
