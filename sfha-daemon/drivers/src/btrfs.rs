@@ -1,4 +1,5 @@
-//! The calls of btrfs that are needed each second (`linux/btrfs.h`). All others go through its programs.
+//! The btrfs ioctls (`linux/btrfs.h`) that a volume needs every second. For everything else, sfha runs the
+//! btrfs programs.
 
 use std::fs::File;
 use std::io::{self, PipeWriter};
@@ -21,13 +22,13 @@ use walkdir::WalkDir;
 
 use crate::plan::volume::layout::Chunks;
 
-/// The arguments begin as zeros. A pointer that `fill` sets in them outlives the call.
+/// Makes an ioctl on `path`. Its arguments start as zeros, and any pointer that `fill` sets must outlive the call.
 fn call<T: Copy>(path: &Path, request: u32, fill: impl FnOnce(&mut T)) -> io::Result<T> {
     let folder = File::open(path)?;
     // SAFETY: each caller in this file names the C type of its request, for which zeros are a valid value.
     let mut arguments: T = unsafe { std::mem::zeroed() };
     fill(&mut arguments);
-    // SAFETY: the kernel reads and writes only that value, and reads what it points to.
+    // SAFETY: the kernel reads and writes only `arguments`, and reads what they point to.
     let status = unsafe { libc::ioctl(folder.as_raw_fd(), request as _, &raw mut arguments) };
     if status < 0 { Err(io::Error::last_os_error()) } else { Ok(arguments) }
 }
@@ -46,7 +47,7 @@ pub enum Access {
     ReadOnly = BTRFS_SUBVOL_RDONLY,
 }
 
-/// It is on disk when this returns.
+/// Takes a snapshot of `source` at `target`. The snapshot is on disk when this returns.
 pub fn snapshot(source: &Path, target: &Path, access: Access) -> io::Result<()> {
     let (source, (parent, name)) = (File::open(source)?, split(target)?);
     let fill = |it: &mut btrfs_ioctl_vol_args_v2| {
@@ -65,14 +66,14 @@ pub fn set_access(subvolume: &Path, access: Access) -> io::Result<()> {
     call(subvolume, BTRFS_IOC_SUBVOL_SETFLAGS, |flags: &mut u64| *flags = access as u64).map(drop)
 }
 
-/// Syncs, and has the room of deleted snapshots freed now instead of within half a minute.
+/// Syncs the file system, and has btrfs free the room of deleted snapshots at once instead of within half a minute.
 pub fn clean(path: &Path) -> io::Result<()> {
     call(path, BTRFS_IOC_SYNC, |_| {})
 }
 
 pub struct Subvolume {
     pub id: u64,
-    /// The last transaction that has changed its contents, as of the last sync.
+    /// The last transaction that changed the contents of the subvolume, as of the last sync.
     pub changed_in: u64,
     pub is_received: bool,
 }
@@ -89,7 +90,7 @@ pub fn has_subvolumes(subvolume: &Path) -> bool {
     }
 }
 
-/// The subvolumes that this one contains, without theirs, and without anything that is mounted in it.
+/// Lists the subvolumes nested in `subvolume`. The search does not descend into them, or into mounts.
 pub fn subvolumes_in(subvolume: &Path) -> io::Result<Vec<PathBuf>> {
     let (mut found, mut entries) = (Vec::new(), WalkDir::new(subvolume).min_depth(1).into_iter());
     while let Some(entry) = entries.next().transpose()? {
@@ -106,7 +107,7 @@ pub fn subvolumes_in(subvolume: &Path) -> io::Result<Vec<PathBuf>> {
     Ok(found)
 }
 
-/// The chunks for data and for metadata; `None` if they are mixed.
+/// Returns the chunks for data and those for metadata, or `None` if the file system mixes data and metadata.
 pub fn chunks(path: &Path) -> io::Result<Option<[Chunks; 2]>> {
     /// `btrfs_ioctl_space_args`, with its array.
     #[derive(Clone, Copy)]
@@ -129,11 +130,11 @@ pub fn chunks(path: &Path) -> io::Result<Option<[Chunks; 2]>> {
     Ok(of(BTRFS_BLOCK_GROUP_METADATA.into()).map(|it| [data, Chunks { used: it.used + reserved, ..it }]))
 }
 
-/// What a stream has for the contents of files.
+/// How a stream describes the contents of files.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Contents {
     Data,
-    /// It refers to the parent for the blocks that the parent has.
+    /// As `Data`, but blocks that the parent snapshot has are sent as references to the parent.
     DataOrClones,
     Lengths,
 }

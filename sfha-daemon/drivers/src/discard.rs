@@ -12,7 +12,7 @@ use crate::btrfs::{self, Access};
 use crate::plan::Reason;
 use crate::system;
 
-/// Deletes a file, or a folder with all that is in it. It need not exist.
+/// Deletes a file, or a folder with everything in it. A missing path is not an error.
 pub fn files(path: &Path, reason: Reason) -> Result<()> {
     if !path.symlink_metadata().is_ok_and(|it| it.is_dir()) {
         return system::remove(path);
@@ -20,7 +20,7 @@ pub fn files(path: &Path, reason: Reason) -> Result<()> {
     report(path, reason, fs::remove_dir_all(path))
 }
 
-/// Only an operator's order also deletes the subvolumes inside it, because no snapshot has their files.
+/// Deletes a subvolume. Nested subvolumes are only deleted on an operator's order, because no snapshot has their files.
 pub fn subvolume(path: &Path, reason: Reason) -> Result<()> {
     if reason == Reason::Forgotten && btrfs::has_subvolumes(path) {
         btrfs::set_access(path, Access::Writable)?;
@@ -37,7 +37,7 @@ fn report(path: &Path, reason: Reason, outcome: std::io::Result<()>) -> Result<(
     Ok(())
 }
 
-/// Frees a name for other data. What had that name is kept beside it.
+/// Frees `path` for other data. Whatever is there is kept beside it, under a new name.
 pub fn move_aside(path: &Path) -> Result<()> {
     if path.exists() {
         let kept = system::aside(path);

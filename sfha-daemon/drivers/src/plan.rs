@@ -7,14 +7,14 @@ pub mod volume;
 /// Why data may be deleted. [`crate::discard`] deletes nothing without one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Reason {
-    /// sfha has made it on the way to something else, and its source still exists.
+    /// The data is an intermediate copy that sfha has made, and its source still exists.
     Scratch,
-    /// It only holds sfha's notes, or nothing.
+    /// The path holds only sfha's notes, or nothing.
     NoUserData,
-    /// The volume's state does not name this snapshot: it is incomplete, or has been given up.
+    /// The volume's state does not list the snapshot, which is either incomplete or has been given up.
     Unrecorded,
-    /// A snapshot has all that is in `live`.
+    /// A snapshot has everything that is in `live`.
     Snapshotted,
-    /// An operator has ordered it.
+    /// An operator has ordered the deletion.
     Forgotten,
 }

@@ -154,7 +154,7 @@ pub fn print_kept(path: &Path) -> bool {
     !kept.is_empty()
 }
 
-/// Unlike rename(2), it also moves a folder out of the lower layer of an overlay.
+/// Renames a file or folder. Unlike rename(2), this can also move a folder out of the lower layer of an overlay.
 pub fn move_to(from: &Path, to: &Path) -> Result<()> {
     match fs::rename(from, to) {
         Err(error) if error.kind() == ErrorKind::CrossesDevices => {

@@ -1,7 +1,7 @@
-//! `sfha volume run`: a program sees one snapshot at the usual paths of the folders.
+//! `sfha volume run`: runs a program that sees one snapshot at the usual paths of the folders.
 //!
-//! That snapshot is named after the program's process, and stays as long as it runs. Neither retention nor a restart of the
-//! volume's unit can take it away.
+//! The snapshot is named after the program's process, and stays as long as that process runs. Neither the retention nor
+//! a restart of the volume's unit deletes it.
 
 use std::ffi::OsString;
 use std::os::unix::net::UnixStream;
@@ -25,14 +25,14 @@ use crate::{btrfs, discard, system};
 
 const LENT: &str = "lent";
 
-/// Its PID and the time of its start; `None` if it has ended.
+/// Returns the name of the snapshot for a process: its PID and its start time. Returns `None` if the process has ended.
 fn name_of(pid: &str) -> Result<Option<String>> {
     let stat = system::read(format!("/proc/{pid}/stat").as_ref())?;
     Ok(stat.rsplit_once(") ").and_then(|it| it.1.split(' ').nth(19)).map(|start| format!("{pid}-{start}")))
 }
 
 impl Writer<'_> {
-    /// Returns the snapshot and the folders.
+    /// Takes a snapshot for a process. Returns the path of the snapshot, and the folders of the volume.
     pub fn lend(&self, pid: u32) -> Result<(PathBuf, Vec<String>)> {
         let (current, all) = (self.current().context(Incomplete)?, self.top().join(LENT));
         if let Some(folder) = self.lacking_folders().first() {
@@ -61,8 +61,8 @@ impl Store {
     }
 }
 
-/// Replaces this process with the program. If that fails, it returns an exit status as `env` would. `explain` tells
-/// the operator why there is no snapshot.
+/// Replaces this process with the program. If that fails, returns the exit status that `env` would. `explain` tells the
+/// operator why there is no snapshot.
 #[must_use]
 pub fn run(
     name: &str,
@@ -89,7 +89,7 @@ fn show(name: &str) -> Result<PathBuf> {
         folders::detach(&Image::of(name).top, folder)?;
         folders::mount_over(&folders::inside(&snapshot, folder), &Direct::open(folder.as_ref())?)?;
     }
-    // It may be in one of the folders.
+    // Enter the working directory again, because it may be in one of the folders that were just mounted.
     env::set_current_dir(here)?;
     Ok(snapshot)
 }

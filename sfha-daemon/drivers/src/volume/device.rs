@@ -29,7 +29,7 @@ impl Device {
         self.numbers("size").map(|[sectors]| sectors * SECTOR_BYTES)
     }
 
-    /// `host` is the device of the file system that has the image.
+    /// Reads the counters of the loop device. `host` is the device of the file system that has the image file.
     pub fn counters(&self, host: u64) -> Result<Counters> {
         let [reads, _, _, _, writes, _, sectors] = self.numbers("stat")?;
         let below = match self.numbers("loop/dio")? {

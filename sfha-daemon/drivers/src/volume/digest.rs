@@ -26,7 +26,7 @@ const SUBVOLUME_STUB: u64 = 2;
 
 const MAX_ATTRIBUTE_BYTES: usize = 64 << 10;
 
-/// Copies that ask within this time share one reading of the primary.
+/// Copies that ask within this time share one checksum, so that the primary reads its files only once.
 const SHARED_TIME: Duration = Duration::from_secs(300);
 
 // From `linux/ioprio.h`.
@@ -61,7 +61,7 @@ impl Write for Sha256 {
 /// Of all names, contents, owners, modes and attributes. It lowers the priority of its thread for good.
 fn of_tree(root: &Path) -> Result<String> {
     rustix::process::nice(19)?;
-    // SAFETY: it takes numbers, and 0 names the calling thread.
+    // SAFETY: the call takes only numbers, and 0 names the calling thread.
     unsafe { libc::syscall(libc::SYS_ioprio_set, IOPRIO_WHO_PROCESS, 0, IOPRIO_IDLE) };
     let (mut digest, mut list, mut value) =
         (Sha256::default(), vec![0; MAX_ATTRIBUTE_BYTES], vec![0; MAX_ATTRIBUTE_BYTES]);
@@ -108,7 +108,7 @@ pub struct Reading {
     digest: Arc<OnceLock<Option<String>>>,
 }
 
-/// The primary's part: it tells which snapshot is compared, and then the checksum if it can read it.
+/// The primary's part of a comparison. Sends the snapshot to compare, and then its checksum if the files can be read.
 pub fn answer(
     store: &Store,
     link: &Link,
@@ -135,7 +135,7 @@ pub fn answer(
     }))
 }
 
-/// All copies are due at the same time: with the default interval, at midnight UTC.
+/// Whether a comparison is due. All copies are due at the same time, which is midnight UTC with the default interval.
 pub fn is_due(store: &Store) -> bool {
     let period =
         |second: i64| (second.unsigned_abs() * 1000).checked_div(store.settings().volume.verify_interval_ms);
@@ -147,7 +147,7 @@ pub fn verify(store: &Store, primary: IpAddr) -> Result<()> {
     let (writer, state) = (store.writer(), store.state());
     let all = store.hold(state.snapshots.clone());
     drop(writer);
-    // While the files change, the other copies may have skipped any snapshot but a mark.
+    // Prefer a recent mark: while the files change, the other copies may have skipped any other snapshot.
     let since = state.compared_at.max(Timestamp::now().as_second() - SHARED_TIME.as_secs() as i64);
     let mark = state.snapshots.iter().rfind(|it| it.is_mark() && it.time > since).copied();
     let snapshot = mark.or(state.newest()).context(Incomplete)?.name();

@@ -28,7 +28,8 @@ fn access(is_writable: bool) -> Access {
 }
 
 impl Writer<'_> {
-    /// Does work that waits for nothing but the volume's disk. No other sync can show a stall meanwhile.
+    /// Runs `work`, and counts its duration as a wait for the disk. `work` must wait for nothing but the volume's disk.
+    /// No other sync can reveal a stall in the meantime.
     pub(super) fn syncing<T>(&self, work: impl FnOnce() -> T) -> T {
         self.memory().activity.is_syncing = true;
         let outcome = work();
@@ -91,7 +92,7 @@ impl Writer<'_> {
 impl Disk for Writer<'_> {
     fn apply(&self, step: Step<'_>) -> Result<()> {
         match step {
-            // These also wait for other programs.
+            // These steps also wait for other programs, so their delay says nothing about the disk.
             Step::CopyFolder { .. }
             | Step::NoteProject(_)
             | Step::RestoreProject(_)
@@ -155,7 +156,7 @@ impl Disk for Writer<'_> {
     }
 }
 
-/// The copy shares the blocks of its source.
+/// Copies a folder either whole or not at all. The result shares the blocks of its source.
 fn copy_whole(from: &Path, to: &Path) -> Result<()> {
     let new = system::beside(to, "new");
     discard::files(&new, Reason::Scratch)?;
@@ -183,7 +184,7 @@ impl Writer<'_> {
             Some((User::from_uid(id.into()).ok()??.name, id))
         };
         let settings = self.settings();
-        // Containers know their users by number.
+        // Containers know their users by number, so the names on this host do not matter.
         let is_of_containers = settings.is_project || settings.unit.starts_with(FOLDER_UNIT);
         settings.volume.folders.iter().filter(|_| !is_of_containers).filter_map(owner).collect()
     }

@@ -26,7 +26,8 @@ use crate::plan::volume::stream::{Offer, Want};
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The kernel writes each command by itself, and would wake the reader of an empty pipe each time.
+/// A pause that lets the pipe fill. The kernel writes one command at a time, and would wake the reader of an
+/// empty pipe for each.
 const FILL_TIME: Duration = Duration::from_millis(1);
 
 /// A stop does not wait for a copy that has got nothing for this long.
@@ -84,7 +85,7 @@ fn send_all(store: &Store, link: &mut Link, copy: IpAddr, mut want: Want) -> Res
     }
 }
 
-/// Has the next offer do without what could not be read.
+/// Makes the next offer avoid the snapshot that could not be sent, and also its parent if the parent was the cause.
 fn avoid(store: &Store, snapshot: Snapshot, parent: Option<Snapshot>) {
     let is_readable = |it: &Snapshot| stream::difference(&store.path(it), None).is_ok();
     let fits =
@@ -95,7 +96,7 @@ fn avoid(store: &Store, snapshot: Snapshot, parent: Option<Snapshot>) {
     memory.bad_parents.extend(bad_parent);
 }
 
-/// The inner error is that of the stream, which the copy is to be told.
+/// Sends one snapshot. The inner error is that of the stream, and the caller passes it on to the copy.
 fn send(
     store: &Store,
     link: &mut Link,

@@ -31,7 +31,7 @@ const FIRST_WAIT: Duration = Duration::from_millis(500);
 /// Shortest time between two attempts to compare the copy.
 const VERIFY_PAUSE: Duration = Duration::from_secs(10);
 
-/// After a stream that btrfs has rejected, a copy asks for plain ones for this long.
+/// After btrfs has rejected a stream, the copy asks for plain streams instead of compact ones for this long.
 const PLAIN_TIME: Duration = Duration::from_secs(60);
 
 /// After so many streams in a row that btrfs has rejected, it takes a full copy.
@@ -68,14 +68,14 @@ fn ask(store: &Store, link: &mut Link) -> Result<Offer> {
         begun: spool::begun(store),
     })?;
     let offer: Offer = link.receive()?;
-    // The snapshot may fit anyway.
+    // A failure to grow does not end the stream, because the snapshot may fit anyway.
     if offer.size > store.image.size()? {
         store.note(Chore::Size, room::grow_to(store, offer.size).err().as_ref());
     }
     Ok(offer)
 }
 
-/// The stream has arrived and there is room, but it does not fit this copy.
+/// Whether a stream has failed although it arrived and had room, which means that it does not apply to this copy.
 fn is_rejected(error: &anyhow::Error) -> bool {
     matches!(problem(error).parts().0, DriverProblem::Other(_))
 }
@@ -100,7 +100,7 @@ fn take(store: &Store, link: &mut Link, source: Source, offer: Offer, progress: 
 
 pub enum Rebuilt {
     Done,
-    /// The copy is to begin again in a new image of that size.
+    /// The rebuild has to start over in a new image file of that size.
     NeedsImage(u64),
 }
 
@@ -122,7 +122,7 @@ pub fn rebuild(store: &Store, source: Source, replace: bool, progress: &dyn Fn(u
             eprintln!("the volume keeps its old layout, because the disk has no room for a second image");
         }
         if let Some(own) = store.state().newest().filter(|_| offer.parent.is_none() && !replace) {
-            // The primary has counted its snapshots, too.
+            // The primary's estimate includes its older snapshots, so the size of this copy's files may be closer.
             offer.bytes = offer.bytes.min(stream::difference(&store.path(&own), None).unwrap_or(u64::MAX));
         }
         match copy::prepare_rebuild(&store.writer(), &offer, replace)? {

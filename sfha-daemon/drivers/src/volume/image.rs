@@ -23,7 +23,7 @@ use crate::system::{self, output};
 /// Older ones fail to send a snapshot that has an open, deleted file.
 const MIN_KERNEL: [u32; 2] = [6, 1];
 
-/// Older ones may write directly to a file system that is frozen for a snapshot of its disk, as 6.1 does.
+/// With direct IO, older kernels may write to a file system that is frozen for a snapshot of its disk. Linux 6.1 does.
 const MIN_KERNEL_FOR_DIRECT_IO: [u32; 2] = [7, 0];
 
 const ZFS_SUPER_MAGIC: FsType = FsType(0x2fc1_2fc1);
@@ -56,12 +56,12 @@ pub fn room(path: &Path) -> u64 {
     free(path).saturating_sub(SPARE_BYTES)
 }
 
-/// What has to be freed before so many bytes can be written there.
+/// Returns how many bytes have to be freed before `bytes` can be written at `path`.
 pub fn lacking(path: &Path, bytes: u64) -> u64 {
     (bytes + SPARE_BYTES).saturating_sub(free(path))
 }
 
-/// The bytes of the image of a new volume.
+/// Returns the length of the image file for a new volume of that size.
 pub fn length_for(size: u64) -> u64 {
     if size < LARGE_BYTES { size } else { size + HELD_BACK_BYTES }
 }
@@ -74,7 +74,7 @@ pub struct Image {
 
 impl Image {
     pub fn of(name: &str) -> Self {
-        // An operator may have made it a link to another disk.
+        // An operator may have made `HOME` a link to another disk.
         let top = fs::canonicalize(HOME).unwrap_or_else(|_| HOME.into()).join(name);
         Self { file: top.with_added_extension("img"), top }
     }
@@ -87,16 +87,17 @@ impl Image {
         Ok(fs::metadata(&self.file)?.len().saturating_sub(layout::held_back(&self.top)?))
     }
 
-    /// A volume that grows by itself leaves a tenth of its host's disk free.
+    /// Returns the size up to which the volume may grow by itself. It leaves a tenth of its host's disk free.
     pub fn max_size(&self) -> Result<u64> {
         let disk = statvfs(&self.file)?;
         let (size, spare) =
             (self.size()?, room(&self.file).saturating_sub(disk.f_blocks * disk.f_frsize / 10));
-        // The sum is rounded, so that a copy which has followed half of a growth can follow the rest.
+        // Round the sum and not the spare room, so that a copy which has followed half of a growth can follow the rest.
         Ok(size.max((size + spare) >> 30 << 30))
     }
 
-    /// An image has this name while it is formatted, and while it only holds the precopy for a service that may never be added.
+    /// The image file under its provisional name. It has that name while it is formatted, and while it only holds the
+    /// precopy for a service that may never be added.
     pub fn provisional(&self) -> Self {
         Self { file: system::beside(&self.file, "new"), top: self.top.clone() }
     }
@@ -134,7 +135,7 @@ impl Image {
         // Only btrfs has this flag, without which it could not keep the reservation.
         let _ = ioctl_setflags(&file, IFlags::NOCOW);
         fallocate(&file, FallocateFlags::empty(), 0, length_for(size))?;
-        // Each snapshot rewrites some nodes, so they are as small as can be.
+        // Each snapshot rewrites some btrfs tree nodes, so these get the smallest possible size.
         let nodes = format!("--nodesize={}", rustix::param::page_size());
         let layout: &[&str] = if size < LARGE_BYTES { &["--mixed"] } else { &[&nodes, "--metadata=single"] };
         output(
@@ -152,12 +153,13 @@ impl Image {
         mount_on(&self.top).is_some()
     }
 
-    /// After an error of its disk, btrfs stays read-only until its last mount is gone.
+    /// Whether the file system has turned read-only. After an error of its disk, btrfs stays so until its
+    /// last mount is gone.
     pub fn is_broken(&self) -> bool {
         statvfs(&self.top).is_ok_and(|it| it.f_flag.contains(StatVfsMountFlags::RDONLY)) && self.is_mounted()
     }
 
-    /// A program that still uses the volume keeps it alive.
+    /// Unmounts the folders and the volume lazily. The file system stays alive while a program still uses it.
     pub fn unmount(&self, folders: &[String]) -> Result<()> {
         let own = mount_on(&self.top).map(|it| it.device);
         folders
@@ -167,7 +169,8 @@ impl Image {
         Ok(umount2(&self.top, MntFlags::MNT_DETACH)?)
     }
 
-    /// On btrfs and ZFS, a write to reserved room can need new room.
+    /// Whether the host's disk may lack room for writes to the image file. On btrfs and ZFS, even a write to reserved
+    /// room can need new room.
     pub fn may_lack_room(&self) -> bool {
         let copies_on_write = statfs(&self.file)
             .is_ok_and(|it| [BTRFS_SUPER_MAGIC, ZFS_SUPER_MAGIC].contains(&it.filesystem_type()));
@@ -183,17 +186,17 @@ impl Image {
                 "",
             )?;
         }
-        // With mixed chunks, Linux can fail to replay its log after a power cut, and then mounts nothing.
-        // Without the log, each `fsync` commits the whole file system.
+        // With mixed chunks, Linux can fail to replay the btrfs log after a power cut, and then cannot mount the
+        // volume. So the log is turned off, and each `fsync` commits the whole file system.
         let has_log = mount_on(&self.top).is_some_and(|it| !it.options.contains("notreelog"));
         if has_log && !self.is_broken() && layout::is_mixed(&self.top)? {
             output(Command::new("mount").args(["-o", "remount,notreelog"]).arg(&self.top), "")?;
         }
         if has_kernel(MIN_KERNEL_FOR_DIRECT_IO)? {
-            // Otherwise all data is cached twice. Some file systems refuse it.
+            // Without direct IO, all data is cached twice. Some file systems refuse direct IO.
             let _ = Device::of(&self.top)?.set("--direct-io=on");
         }
-        // Below it, the files lack the protection of their usual parents.
+        // Only root may enter the mount, because the files in it lack the protection of their usual parent folders.
         if fs::metadata(&self.top)?.mode() & 0o077 != 0 {
             reserve::lend(&self.top, || {
                 Ok(fs::set_permissions(&self.top, fs::Permissions::from_mode(0o700))?)
@@ -207,7 +210,8 @@ impl Image {
         let file = File::options().write(true).open(&self.file)?;
         let size = (size + layout::held_back(&self.top)?).max(file.metadata()?.len());
         ensure!(room(&self.file) >= size.saturating_sub(self.allocated()), DiskFull);
-        // XFS wants free room for the whole range of a call, also for what is allocated.
+        // Allocate in small pieces: XFS wants free room for the whole range of a call, even for what is
+        // already allocated.
         let start = Some(file.metadata()?.len()).filter(|it| *it <= self.allocated()).unwrap_or(0);
         for offset in (start..size).step_by(SPARE_BYTES as usize / 2) {
             fallocate(&file, FallocateFlags::empty(), offset, (SPARE_BYTES / 2).min(size - offset))?;

@@ -1,5 +1,5 @@
-//! The volumes that this node has, noted on its system disk. Without that note, a disk that is not mounted would look like
-//! one that has no volumes yet.
+//! The list of this node's volumes, stored on its system disk. Without the list, a disk that is not mounted would look
+//! like one that has no volumes yet.
 
 use std::path::PathBuf;
 
@@ -20,7 +20,8 @@ pub fn names() -> Vec<String> {
     system::names_in(FOLDER).iter().filter_map(|it| Some(it.strip_suffix(".json")?.to_owned())).collect()
 }
 
-/// A full system disk does not stop a volume.
+/// Adds a volume to the list, or updates its settings. An error is only logged: a full system disk must
+/// not stop a volume.
 pub fn note(name: &str, settings: &Settings) {
     if let Err(error) = system::write(&file(name), serde_json::to_vec(settings).unwrap_or_default(), 0o600) {
         eprintln!("{error:#}");
@@ -42,7 +43,7 @@ pub fn check(name: &str) -> Result<()> {
     Ok(())
 }
 
-/// While any image is missing, a new one would probably be created on the wrong disk.
+/// Fails if the image file of any volume is missing. A new one would then probably be created on the wrong disk.
 pub fn check_all() -> Result<()> {
     names().iter().try_for_each(|name| check(name))
 }

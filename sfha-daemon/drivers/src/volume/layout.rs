@@ -34,7 +34,7 @@ fn allocation(top: &Path, device: &Device) -> Result<Option<Allocation>> {
     Ok(Some(Allocation { size, lent: (disk.f_blocks * disk.f_frsize).saturating_sub(size), data, metadata }))
 }
 
-/// Gives a full volume a part of it, up to that many eighths in all. Returns whether it has.
+/// Lends a full volume one more eighth of the held-back room, up to `eighths` in all. Returns whether it did.
 pub fn lend(top: &Path, eighths: u64) -> Result<bool> {
     let part = HELD_BACK_BYTES / 8;
     match allocation(top, &Device::of(top)?)?.filter(|it| it.is_used_up() && it.lent < eighths * part) {
@@ -43,7 +43,8 @@ pub fn lend(top: &Path, eighths: u64) -> Result<bool> {
     }
 }
 
-/// `futile` remembers the last repacking if it has freed nothing.
+/// Repacks chunks or takes back lent room, if either is due. `futile` remembers the last repacking if
+/// that freed nothing.
 pub fn repair(top: &Path, device: &Device, futile: &mut Option<Allocation>) -> Result<()> {
     let Some(before) = allocation(top, device)? else { return Ok(()) };
     let filter = match before.repair(futile.as_ref()) {

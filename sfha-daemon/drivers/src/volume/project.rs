@@ -1,5 +1,5 @@
-//! The Compose files with which a project was started. An operator edits them before a restart, so the last snapshots of the
-//! old version already have the files of the new one.
+//! Notes the Compose files with which a project was started. An operator edits them before a restart, so the last
+//! snapshots of the old version already have the Compose files of the new one.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -12,10 +12,11 @@ use super::store::Writer;
 use crate::plan::Reason;
 use crate::{discard, system};
 
-/// It is in `live`, and has one folder, which is named after the generation of the snapshots of that run.
+/// The folder in `live` that has the noted files. Its only subfolder is named after the generation of that
+/// run's snapshots.
 const STARTED: &str = "sfha-started";
 
-/// Other files in the project's folder may be the application's data.
+/// Lists the Compose files and `.env`. Other files in the project's folder may be the application's data.
 fn compose_files(folder: &Path) -> Vec<String> {
     let is_compose = |name: &str| {
         name.trim_start_matches("docker-").starts_with("compose.")
@@ -51,7 +52,8 @@ impl Writer<'_> {
         Ok(fs::rename(notes.join("new"), notes.join(generation.to_string()))?)
     }
 
-    /// `live` has just been made from a snapshot, which keeps the files that this replaces. An older primary has left no note.
+    /// Puts back the Compose files of that generation, unless an older primary has left no note. Called when `live` has
+    /// just been made from a snapshot, which still has the files that are replaced.
     pub fn restore_project(&self, generation: u64) -> Result<()> {
         let noted = self.live().join(STARTED).join(generation.to_string());
         let Some(project) = self.project().filter(|_| noted.exists()) else { return Ok(()) };

@@ -36,7 +36,7 @@ pub enum Request {
     /// Changes nothing. The reply is a [`Survey`], or [`Unfit`].
     Survey {
         folders: Vec<String>,
-        /// Of the service. Its processes are not among the other users of a folder.
+        /// The unit of the service. Its processes do not count as other users of a folder.
         unit: Option<String>,
     },
     /// A copy wants the snapshots of the primary of that generation.
@@ -47,7 +47,7 @@ pub enum Request {
     /// The reply is the checksum of a snapshot, if it can be read.
     Digest {
         snapshot: String,
-        /// The primary may choose one of these instead.
+        /// The snapshots that the copy has. The primary may compare one of them instead.
         #[serde(default)]
         others: Vec<String>,
     },
@@ -68,7 +68,7 @@ pub enum Request {
         copy: Option<IpAddr>,
         wait_ms: u64,
     },
-    /// Fails if [`Order::Release`] would. Changes nothing.
+    /// Fails if [`Order::Release`] would fail. Changes nothing.
     CheckRelease,
     /// The reply is a [`Release`](sfha_proto::volume::Release).
     WatchRelease,
@@ -77,7 +77,7 @@ pub enum Request {
         settings: Settings,
         origins: BTreeMap<String, String>,
     },
-    /// The same for one that is about to be removed.
+    /// Starts or watches the precopy for a service that is about to be removed. The reply is `Precopied`.
     PrecopyOut,
     DropPrecopy,
     /// Takes a snapshot for that process. The reply is its path and the folders, or a problem.
@@ -95,14 +95,15 @@ pub enum Order {
     /// Creates the volume if there is none. The first primary imports its folders, some from other places.
     Start {
         import: Option<BTreeMap<String, String>>,
-        /// The record names this node, so it imports the folders that were added since. An older daemon does not tell.
+        /// Whether the record names this node as the primary, which then imports added folders. An older daemon
+        /// leaves this out.
         is_primary: Option<bool>,
     },
     /// As `Start`, after an operator has declared the data of this node to be the service's.
     StartChosen,
     Position {
         is_idle: bool,
-        /// The record names this node.
+        /// The record names this node as the primary.
         #[serde(default)]
         is_primary: bool,
     },
@@ -133,7 +134,7 @@ pub enum Order {
 #[serde(rename_all = "kebab-case")]
 pub enum Precopied {
     Partly(Transfer),
-    /// The application may stop now.
+    /// The precopy has caught up, so the application may stop.
     Ready,
     Failed(DriverProblem),
 }
@@ -143,13 +144,14 @@ pub enum Precopied {
 pub struct Survey {
     /// Of each folder.
     pub bytes: Vec<u64>,
-    /// The entries of all folders.
+    /// The number of entries in all folders.
     pub files: u64,
-    /// The last pass of an import would read all contents.
+    /// The last pass of an import would have to read every file, because the times of some folder's files
+    /// are unreliable.
     pub compares: bool,
     /// The folders that do not exist.
     pub absent: Vec<String>,
-    /// Of each folder. An older node tells none.
+    /// What is at the path of each folder. An older node leaves this empty.
     pub contents: Vec<Content>,
     pub users: Vec<FolderUsers>,
     /// The node has a volume of that name.
@@ -159,7 +161,7 @@ pub struct Survey {
 }
 
 impl Survey {
-    /// What all folders take in a volume.
+    /// The bytes that all folders would take in a volume.
     #[must_use]
     pub fn needed_bytes(&self) -> u64 {
         self.bytes.iter().sum::<u64>() + self.files * BYTES_PER_ENTRY

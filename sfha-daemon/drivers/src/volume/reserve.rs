@@ -75,7 +75,7 @@ pub fn fill(top: &Path) -> Result<()> {
 }
 
 pub fn release(top: &Path) -> Result<()> {
-    // This fails while chunks are being repacked, which has lent all of it.
+    // This fails during a repacking, which has already lent all the held-back room.
     let _ = layout::lend(top, PARTS);
     parts(top).try_for_each(|it| system::remove(&it))
 }

@@ -1,4 +1,4 @@
-//! Keeps a volume from filling up. No snapshot waits for this.
+//! Keeps a volume from filling up. Snapshots do not wait for this work.
 
 use std::process::Command;
 use std::thread::sleep;
@@ -32,16 +32,18 @@ pub fn keep_size(store: &Store) -> ! {
     }
 }
 
-/// The volume gets its configured size. If it may grow by itself, it also gets as much of the `wanted` size as its host allows.
+/// Grows the volume to its configured size. If it may grow by itself, it also gets as much of the `wanted` size as
+/// its host allows.
 pub fn grow_to(store: &Store, wanted: u64) -> Result<()> {
     let (mut allocated, volume, image) = (lock(&store.allocated), store.settings().volume, &store.image);
     let wanted = if volume.auto_grow { wanted.min(image.max_size()?) } else { 0 };
     let size = wanted.max(volume.size.0).max(image.size()?);
     let grows = Space::of(store.top())?.size < size;
-    // `fstrim` gives the unused room of the image away, whatever its mount says. After a release, the plain folders need it.
+    // Allocate the image file again if it has lost room: `fstrim` gives its unused room away, whatever the mount
+    // options say. After a release, that room is left to the plain folders.
     if store.memory().state.released.is_empty() && (grows || image.allocated() < allocated.unwrap_or(size)) {
         image.allocate(size)?;
-        // A host that compresses never reaches the size.
+        // Remember what was really allocated. On a host that compresses, that never reaches `size`.
         *allocated = Some(image.allocated().min(size));
     }
     if grows {
@@ -55,12 +57,13 @@ pub fn is_tight(store: &Store) -> Result<bool> {
     Ok(Space::of(store.top())?.percent() >= TIGHT_PERCENT || store.memory().lacks_room)
 }
 
-/// A volume may stay almost full for months, so this rests for longer than it has worked.
+/// Keeps repacking chunks and giving up snapshots as needed. A volume may stay almost full for months, so the loop
+/// rests for longer than it has worked, up to a minute.
 pub fn reclaim(store: &Store) -> ! {
     let mut futile = None;
     loop {
         let begun = Instant::now();
-        // Without room for metadata, btrfs calls the volume full.
+        // Repair the layout first: without room for metadata, btrfs calls the volume full.
         let repaired = {
             let _size = lock(&store.allocated);
             layout::repair(store.top(), &store.device, &mut futile)
@@ -91,10 +94,11 @@ fn give_up_snapshots(store: &Store) -> Result<()> {
     }
 }
 
-/// btrfs frees the room of a deleted snapshot in the background.
+/// Waits until btrfs has freed the room of deleted snapshots, which it does in the background.
 fn wait_reclaimed(store: &Store) -> Result<()> {
     btrfs::clean(store.top())?;
-    // It never ends while a program is still in a deleted snapshot, and other snapshots may free room meanwhile.
+    // The wait is limited: it would never end while a program is still in a deleted snapshot, and giving up other
+    // snapshots may free room in the meantime.
     let _ = output_within(Command::new("btrfs").args(["subvolume", "sync"]).arg(store.top()), "", MAX_PAUSE);
     Ok(btrfs::clean(store.top())?)
 }

@@ -88,7 +88,7 @@ struct Server {
 
 impl Server {
     fn answer(self: &Arc<Self>, mut link: Link) -> Result<()> {
-        // The listener has the other reference.
+        // A count of 2 means that no other connection is open: the listener has the second reference.
         let is_alone = || Arc::strong_count(self) == 2 && !self.precopy.is_wanted();
         let store = || lock(&self.store).clone().context(NotRunning);
         let outcome = match link.receive()? {
@@ -133,7 +133,7 @@ impl Server {
                 store().and_then(|it| cleanup::forget(&it.writer(), &snapshot)).map(|()| Answer::Done)
             }
             Request::Flush { copy, wait_ms } => store().and_then(|store| {
-                // Only a write shows that the disk of a copy works.
+                // Force a snapshot, because only a write shows that the disk of a copy works.
                 if store.state().live == Live::Open {
                     store.memory().snapshot_required = true;
                 }
@@ -167,7 +167,8 @@ impl Server {
                     tidied
                 }
             }
-            // No order is left to interrupt, and the next one needs the precopy.
+            // The process stays, because the next order needs the precopy. The free lock shows that no order is
+            // left to interrupt.
             Request::End
                 if let Ok(mut follower) = self.follower.try_lock()
                     && self.precopy.is_wanted() =>
@@ -190,7 +191,7 @@ impl Server {
 
     fn precopy_in(&self, settings: Settings, origins: Origins) -> Precopied {
         let (open, image) = (lock(&self.store), Image::of(&self.name));
-        // The service resumes from that volume, or has been added meanwhile.
+        // No precopy is needed: the service resumes from the existing volume, or has been added meanwhile.
         if open.is_some() || image.file.exists() {
             return Precopied::Ready;
         }
@@ -217,7 +218,8 @@ impl Server {
         Ok(())
     }
 
-    /// The work goes on when the disk does.
+    /// Runs `work` in a thread and waits for it, but fails if the disk stalls. The work then goes on once
+    /// the disk recovers.
     fn unless_stalled<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> Result<T> + Send + 'static,
@@ -232,7 +234,8 @@ impl Server {
         }
     }
 
-    /// Unless the application may still use it, a broken volume is unmounted. The next process mounts it again.
+    /// Unmounts a broken volume and ends this process, so that the next process mounts it again. If the application may
+    /// still be using the volume, only the order fails.
     fn check_mount(&self, order: &Order, settings: &Settings, link: &Link) -> Result<()> {
         let image = Image::of(&self.name);
         if !image.is_broken() {
@@ -269,7 +272,8 @@ impl Server {
         }
         match order {
             _ if image.is_mounted() || image.file.try_exists()? => {}
-            // Even an operator's rebuild may be older than the boot that has left the disk out.
+            // A missing image file is refused even for an operator's rebuild, which may date from before a boot that
+            // left the disk unmounted.
             Order::Start { .. } | Order::StartChosen | Order::Rebuild { .. } => {
                 inventory::check(&self.name).and_then(|()| inventory::check_all())?;
                 image.create(settings.volume.size.0)?;
@@ -332,7 +336,8 @@ impl Server {
             Order::Start { import, is_primary } => {
                 primary::seal(&store.writer())?;
                 let state = store.state();
-                // `sfhad hand-back` was interrupted, and the service still exists.
+                // `sfhad hand-back` was interrupted and the service still exists, so its folders have to
+                // be mounted again.
                 if !state.released.is_empty() {
                     store.writer().save(|state| state.released.clear())?;
                 }
@@ -406,7 +411,7 @@ fn confirm(store: &Arc<Store>) -> Result<Answer> {
         {
             Precopied::Partly(_) => Answer::Done,
             Precopied::Ready => Answer::Failed(NewFolder),
-            // The application is not stopped for an import that cannot succeed.
+            // Only warn, so that the application is not stopped for an import that cannot succeed.
             Precopied::Failed(problem) => Answer::Warning(problem),
         },
     )

@@ -15,10 +15,11 @@ use crate::plan::Reason;
 use crate::plan::volume::state::Snapshot;
 use crate::{discard, system};
 
-/// A power cut costs no more of the transfer than this.
+/// How often the spool is synced. A power cut loses no more of the transfer than this.
 const SYNC_TIME: Duration = Duration::from_secs(1);
 
-/// On a line with more bytes a second, the disk is the limit, and a spool would halve its rate.
+/// The rate in bytes per second above which spooling stops. On such a line the disk is the limit, and a spool would
+/// halve the rate.
 const FAST_RATE: u64 = 20 << 20;
 
 /// The spool leaves this much of the host's disk alone.
@@ -84,7 +85,8 @@ impl Spool {
         io::copy(&mut self.file, to).map(drop)
     }
 
-    /// `None` once it can take no more, or is not worth its cost. What it has stays valid.
+    /// Appends a piece. Returns `None` once the spool has no room or is not worth its cost. What it already
+    /// has stays valid.
     pub fn append(mut self, piece: &[u8]) -> Option<Self> {
         (image::room(&self.path) > SPARE_BYTES).then(|| self.file.write_all(piece))?.ok()?;
         self.unsynced += piece.len() as u64;

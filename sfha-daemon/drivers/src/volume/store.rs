@@ -35,7 +35,8 @@ pub struct Store {
     memory: Mutex<Memory>,
     news: Condvar,
     writing: Mutex<()>,
-    /// How much of the image its host has last allocated. It is locked while that changes.
+    /// How many bytes of the image file the host last allocated. The mutex is held while the size or the
+    /// allocation changes.
     pub allocated: Mutex<Option<u64>>,
 }
 
@@ -118,20 +119,21 @@ impl Store {
             Subvolume::Import if self.memory().state.newest().is_none() => self.top().join(IMPORT),
             Subvolume::Import => self.live().join("sfha-import"),
             Subvolume::Snapshot(name) => self.top().join("snapshots").join(name),
-            // To move into another folder, `live` would have to be writable, and would accept new files again.
+            // This one stays in the top folder: to move into `kept`, `live` would have to be writable, and would accept
+            // new files again.
             Subvolume::Kept(name) if name.ends_with(OPEN_FILES) => self.top().join(name),
             Subvolume::Kept(name) => self.top().join("kept").join(name),
         }
     }
 
-    /// The subvolume that has the newest files.
+    /// The path of the subvolume that has the newest files.
     pub fn current(&self) -> Option<PathBuf> {
         self.memory().state.current().map(|it| self.locate(&it))
     }
 
     pub fn has_folder(&self, folder: &str) -> bool {
         let Some(current) = self.current() else { return false };
-        // A newer snapshot may have replaced that one meanwhile.
+        // Look again if a newer snapshot has replaced `current` in the meantime.
         folders::inside(&current, folder).exists()
             || (self.current() != Some(current) && self.has_folder(folder))
     }
@@ -163,7 +165,8 @@ impl Store {
         self.memory().settings.clone()
     }
 
-    /// The status shows the error of a chore until its next success. The log has it once.
+    /// Records the outcome of a chore. The status shows an error until the chore next succeeds, and the
+    /// log shows it once.
     pub fn note(&self, chore: Chore, error: Option<&anyhow::Error>) {
         let Some(error) = error else { return drop(self.memory().troubles.remove(&chore)) };
         if self.memory().troubles.insert(chore, problem(error)) != Some(problem(error)) {

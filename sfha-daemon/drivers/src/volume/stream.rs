@@ -1,4 +1,4 @@
-//! The commands of a stream of btrfs, in version 1 of its format.
+//! Reads and rewrites the commands of a btrfs send stream, in version 1 of its format.
 
 use std::io::{self, BufReader, PipeReader, Read};
 use std::os::fd::AsFd;
@@ -12,7 +12,7 @@ use crate::btrfs::{self, Contents};
 
 pub const HEADER: &[u8; 17] = b"btrfs-stream\0\x01\0\0\0";
 
-/// The length, the kind and the checksum.
+/// The header of a command has its length, its kind and its checksum.
 const COMMAND_HEADER_BYTES: usize = 10;
 
 const PIPE_BYTES: i32 = 1 << 20;
@@ -26,7 +26,7 @@ const TRUNCATE: u16 = 17;
 const CHMOD: u16 = 18;
 pub const END: u16 = 21;
 const UPDATE_EXTENT: u16 = 22;
-/// It is of version 2, but `btrfs receive` carries it out in any stream.
+/// This command belongs to version 2 of the format, but `btrfs receive` carries it out in any stream.
 const FALLOCATE: u16 = 23;
 
 // Attributes.
@@ -43,13 +43,13 @@ const FALLOCATE_MODE: u16 = 25;
 
 static ZEROS: [u8; 4096] = [0; _];
 
-/// Both ends then wake each other less often.
+/// Enlarges the buffer of a pipe, so that its two ends wake each other less often.
 pub fn widen(pipe: impl AsFd) {
-    // A narrow pipe works, too.
+    // A failure is ignored, because a small buffer works too.
     let _ = fcntl(pipe, FcntlArg::F_SETPIPE_SZ(PIPE_BYTES));
 }
 
-/// What the kernel sends of a snapshot.
+/// The send stream that the kernel produces for a snapshot.
 pub struct Stream {
     pub bytes: BufReader<PipeReader>,
     sender: JoinHandle<io::Result<()>>,
@@ -63,7 +63,7 @@ impl Stream {
         Ok(Self { bytes: BufReader::with_capacity(64 << 10, from), sender })
     }
 
-    /// They end early if the stream fails.
+    /// Yields the commands of the stream. They end early if the stream fails, which only `end` reports.
     pub fn commands(&mut self) -> impl Iterator<Item = Command> {
         let has_begun = self.bytes.read_exact(&mut [0; HEADER.len()]).is_ok();
         std::iter::from_fn(move || Command::read(&mut self.bytes).filter(|_| has_begun))
@@ -75,14 +75,15 @@ impl Stream {
     }
 }
 
-/// About how many bytes of a snapshot the `other` one lacks. It is 0 only if both have the same files. No data is read.
+/// Estimates how many bytes of a snapshot the `other` one lacks, without reading any data. The result is 0 only if both
+/// have the same files.
 pub fn difference(snapshot: &Path, other: Option<&Path>) -> Result<u64> {
     let mut stream = Stream::of(snapshot, other, Contents::Lengths)?;
     let mut is_new = false;
     let weigh = |command: Command| {
         is_new = command.kind() == MKFILE || (is_new && command.kind() != CHMOD);
         match command.kind() {
-            // The stream has nothing else for the room that a new file has reserved.
+            // Count the length of a new file: nothing else in the stream shows the room that the file has reserved.
             TRUNCATE if is_new => command.number(SIZE),
             SNAPSHOT | END => Ok(0),
             UPDATE_EXTENT => command.number(SIZE),
@@ -159,7 +160,7 @@ pub fn compact(
         let ended = run.take_if(|run| {
             zeros.as_ref().is_none_or(|next| (&next.path, next.start) != (&run.path, run.end))
         });
-        // An empty write shows that the stream advances.
+        // Write even if there is nothing to send: an empty write shows that the stream advances.
         write(&ended.map(Zeros::into_hole).unwrap_or_default())?;
         match zeros {
             Some(next) => run = Some(Zeros { start: run.map_or(next.start, |it| it.start), ..next }),
@@ -172,7 +173,8 @@ pub fn compact(
     Ok(())
 }
 
-/// Before 6.10.1, `btrfs receive` does not find a parent by its UUID on the node that has made it. It is beside the new snapshot.
+/// Rewrites a clone command to find its source by path, in the parent beside the new snapshot. Before 6.10.1,
+/// `btrfs receive` does not find a parent by its UUID on the node that made that parent.
 fn clone_by_path(clone: &Command, first: &Command, parent_name: &str) -> Result<Command> {
     let path = [format!("../{parent_name}/").as_bytes(), clone.get(CLONE_PATH)?].concat();
     let source =
@@ -183,7 +185,7 @@ fn clone_by_path(clone: &Command, first: &Command, parent_name: &str) -> Result<
     ))
 }
 
-/// A range of a file. btrfs sends holes and reserved room as zeros.
+/// A range of a file that has only zeros. btrfs sends holes and reserved room as zeros.
 struct Zeros {
     path: Vec<u8>,
     start: u64,
@@ -200,7 +202,8 @@ impl Zeros {
         Ok(Some(Self { path: command.get(PATH)?.to_vec(), start, end: start + data.len() as u64 }))
     }
 
-    /// The last byte is written, because a hole does not extend its file.
+    /// Returns the commands that make this range a hole. They write its last byte first, because punching a hole does
+    /// not extend a file.
     fn into_hole(self) -> Vec<u8> {
         let [start, last, length] = [self.start, self.end - 1, self.end - self.start].map(u64::to_le_bytes);
         let (path, mode) =

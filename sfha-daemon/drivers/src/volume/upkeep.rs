@@ -19,10 +19,11 @@ const MAX_PAUSE: Duration = Duration::from_secs(1);
 /// The folders of a copy show a snapshot for this long. systemd logs each change of a mount.
 const SHOW_TIME: Duration = Duration::from_secs(300);
 
-/// Other containers wait this long for their folder to become writable.
+/// How long other containers wait for their folder to become writable before they are started anyway.
 const LEAD_TIME: Duration = Duration::from_secs(20);
 
-/// Finishes what follows the replacement of a folder. It has its own thread, because Docker and large folders take time.
+/// Keeps doing the work that follows the replacement of a folder: starting containers and unlocking originals. This has
+/// its own thread, because Docker and large folders take time.
 pub fn tend_originals(store: &Store) -> ! {
     let tend = || {
         store.writer().tidy_import()?;
@@ -38,7 +39,7 @@ pub fn tend_originals(store: &Store) -> ! {
     }
 }
 
-/// This thread never waits for the disk.
+/// Samples the counters of the volume's device every second. This thread never waits for the disk.
 pub fn watch_disk(store: &Store) -> ! {
     let host = fs::metadata(&store.image.file).map_or(0, |it| it.dev());
     loop {
