@@ -75,7 +75,8 @@ const KILL_INTERVAL: Duration = Duration::from_millis(20);
 /// How long the stop of a project that sfha has started waits for Docker's list of containers.
 const LIST_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// A file of sfha about a project that travels with the project's files. Several projects may be in one volume.
+/// The path of a file that sfha keeps about a project in its volume, so that the file is replicated with the project.
+/// Several projects may share one volume. `None` without a volume.
 fn file_in_volume(stem: &str, name: &str, files: &Files) -> Option<PathBuf> {
     let volume = files.volume.as_ref()?;
     let file = if volume == name { format!("{stem}.json") } else { format!("{stem}.{name}.json") };
@@ -89,7 +90,8 @@ pub struct Project {
     slice: String,
 }
 
-/// Only an operator's command is refused: a takeover still starts a project that an earlier version has accepted.
+/// Refuses a project with a key that would start something outside its control groups. Only an operator's command is
+/// checked: a takeover still starts a project that an earlier release has accepted.
 fn confinable(model: Model) -> Result<Model, Failure> {
     model.unconfinable_key().map_or(Ok(model), |key| Err(invalid("compose", &key, "project-key")))
 }
@@ -107,7 +109,7 @@ impl Project {
         Self { folder, slice }
     }
 
-    /// Whether it can be added. A node that does not have its files cannot tell.
+    /// Checks that the project can be added as a service. A node that lacks its files cannot tell, and accepts it.
     ///
     /// # Errors
     /// `invalid-parameter`: Compose cannot read it, or it was started with options. `project-name-taken`.
@@ -128,17 +130,17 @@ impl Project {
         }
     }
 
-    /// What it writes to that stays on one node.
+    /// Lists the places that the project writes to and that stay on one node, except the `excluded` ones.
     ///
     /// # Errors
-    /// `invalid-parameter`: Compose cannot read it.
+    /// `invalid-parameter`: Compose cannot read the project.
     pub async fn local_data(&self, excluded: &[String]) -> Result<Vec<String>, Failure> {
         let model = self.checked_model().await?;
         let stores = async { data::stores(&model, &docker::info().await?, &[]).await };
         Ok(data::left_behind(&stores.await.unwrap_or_default(), &[], excluded))
     }
 
-    /// The devices of this node that it uses, and Docker's socket.
+    /// Lists the devices of this node that the project uses, and Docker's socket if the project mounts it.
     pub async fn devices(&self) -> Vec<(LeftKind, String)> {
         let model = self.model().await.unwrap_or_default();
         let devices = model.services().flat_map(|(_, it)| mounts::list(&it["devices"]));
@@ -151,7 +153,7 @@ impl Project {
         devices.chain(model.mounts().filter_map(|it| it.source)).filter_map(classify).collect()
     }
 
-    /// Whether one of these containers is its own.
+    /// Whether any of the named `containers` belongs to this project.
     pub async fn has_any_of(&self, containers: &BTreeSet<String>) -> bool {
         !containers.is_empty() && self.model().await.is_ok_and(|it| !it.containers().is_disjoint(containers))
     }
@@ -195,12 +197,12 @@ impl Project {
     }
 
     /// # Errors
-    /// `invalid-parameter`: the project has a key that starts what sfha cannot stop. A project that runs here is also
-    /// refused if Compose cannot read its files, or if it lacks an image and `is_replicated`: its files would carry the
-    /// failure to every node.
+    /// `invalid-parameter`: the project has a key that starts something that sfha cannot stop. A project that runs here
+    /// is also refused if Compose cannot read its files, or if it `is_replicated` and lacks an image: its files would
+    /// carry the failure to every node.
     pub async fn check_restart(&self, is_replicated: bool) -> Result<(), Failure> {
         if !self.has_processes() {
-            // A start that fails interrupts nothing, and this node may lack the files.
+            // The project does not run here, so a failed start interrupts nothing. This node may also lack the files.
             return self.model().await.map_or(Ok(()), |model| confinable(model).map(drop));
         }
         let model = self.confinable_model().await?;
@@ -244,10 +246,11 @@ impl Project {
         start_timeout
     }
 
-    /// Starts a project that is no service any more. Its containers get their own restart policies back.
+    /// Starts a project whose service has been removed. Its containers get their own restart policies back.
     ///
     /// # Errors
-    /// `invalid-parameter`: Compose fails, or the files are not those that ran last. A container may have changed them.
+    /// `invalid-parameter`: Compose fails, or the project's files differ from those of its last run.
+    /// A container may have changed them.
     pub async fn resume(&self) -> Result<(), Failure> {
         let (model, last) = (Model::read(&self.folder).await, self.noted::<Version>(Note::LastVersion));
         match model.ok().filter(|model| last.is_some_and(|it| it.has_files_of(model))) {

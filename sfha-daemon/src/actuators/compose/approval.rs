@@ -1,7 +1,9 @@
-//! Projects whose containers can change their own Compose files, as with `.:/app`. To run such a change would give them root.
+//! Handles projects whose containers can change their own Compose files, as with `.:/app`. Running such a change would
+//! give the containers root on the node.
 //!
-//! Before its containers start, the project is written to a file that they cannot reach. That version runs until an operator
-//! restarts the service. If a run ends with the files unchanged, any later edit is an operator's, and needs no approval.
+//! Before the containers start, the project is saved to a file that they cannot reach. This approved
+//! version runs until an operator restarts the service. If a run ends with the Compose files unchanged,
+//! any later edit is an operator's, and needs no approval.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -18,7 +20,7 @@ use super::{Project, file_in_volume};
 use crate::storage::files;
 use crate::storage::paths::Paths;
 
-/// A writable mount that has a file from which Compose reads the project, or would read it.
+/// Finds a writable mount that contains a file from which Compose reads the project, or would read it.
 fn exposing_mount(model: &Model, folder: &str) -> Option<String> {
     let files = model.inputs.files.iter().map(|it| it.to_string_lossy());
     let inputs = Vec::from_iter(files.chain([folder.into()]).map(|it| mounts::resolved(&it)));
@@ -30,7 +32,8 @@ fn exposing_mount(model: &Model, folder: &str) -> Option<String> {
     paths.find(|mount| inputs.iter().any(|it| Path::new(it).starts_with(mount)))
 }
 
-/// The name of an approved version that binds no start. It is not deleted, so that the next start needs no room.
+/// The path to which an approved version is renamed while starts are free to ignore it. The file is not deleted, so
+/// that the next start needs no free disk space.
 fn unused(file: &Path) -> PathBuf {
     file.with_extension("unused")
 }
@@ -44,13 +47,13 @@ fn stored(file: &Path) -> Result<Option<Model>> {
 }
 
 impl Project {
-    /// The mount through which a container can change what the project runs.
+    /// Returns a mount through which a container can change what the project runs, if there is one.
     pub async fn writable_by_containers(&self) -> Option<String> {
         let (model, folder) = (self.model().await.ok()?, self.folder.clone());
         tokio::task::spawn_blocking(move || exposing_mount(&model, &folder)).await.ok()?
     }
 
-    /// In a volume, the approved version travels with the files.
+    /// The path of the approved version. A project with a volume has it there, so that it is replicated with the files.
     pub(super) fn approval_file(&self, name: &str, files: &Files) -> PathBuf {
         file_in_volume("sfha-project", name, files).unwrap_or_else(|| self.local_approval_file())
     }
@@ -63,7 +66,7 @@ impl Project {
         self.noted::<Settings>(Note::Settings)?.approval_file
     }
 
-    /// An operator starts or restarts the service: the next start may run the files as they are now.
+    /// Lets the next start run the project's files as they are. Called when an operator starts or restarts the service.
     pub async fn approve(&self, name: &str, files: &Files) {
         let file = self.approval_file(name, files);
         if files.volume.is_none() && !self.has_processes() {
@@ -85,12 +88,12 @@ impl Project {
         }
     }
 
-    /// The version that may start. No container of the project runs.
+    /// Returns the version of the project that may start. Called while none of its containers runs.
     pub(super) async fn approved_model(&self) -> Result<Model> {
         let Some(file) = self.noted_approval_file() else { return Ok(self.model().await?) };
         let allowed = self.noted::<Digest>(Note::Approved);
         self.forget(Note::Approved);
-        // What Compose read beside running containers may never have been in the files for long.
+        // Read the files again: what Compose read while containers ran may have been a short-lived edit of theirs.
         let is_exposed = file.exists() || unused(&file).exists();
         let read = if is_exposed { self.read_model().await } else { self.model().await };
         let model = match (stored(&file)?, read) {
@@ -116,7 +119,7 @@ impl Project {
         Ok(model)
     }
 
-    /// After the containers have ended.
+    /// Sets the approved version aside if the run has left the files unchanged. Called after the containers have ended.
     pub(super) async fn end_approval(&self) -> Result<()> {
         if let Some(file) = self.noted_approval_file()
             && let Some(old) = stored(&file)?

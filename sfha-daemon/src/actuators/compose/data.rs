@@ -30,18 +30,19 @@ const OF_THE_NODE: [&str; 11] = [
     "/var/tmp",
 ];
 
-/// What a project has on this node.
+/// Where a project keeps its data on this node, and what else it uses there.
 #[derive(Debug)]
 pub struct Data {
-    /// They need not exist yet.
+    /// The paths that the project uses. They need not exist yet.
     pub paths: Paths,
-    /// For some of these paths, the folder of the anonymous volume that has their data so far.
+    /// For each path that replaces an anonymous Docker volume, the folder in which that Docker volume
+    /// still has the data.
     pub origins: BTreeMap<String, String>,
-    /// What it writes to that no volume can have.
+    /// The places that the project writes to and that cannot be replicated in a volume.
     pub of_node: Vec<String>,
     /// Where the host has mounted disks and shares.
     pub mounts: Vec<String>,
-    /// The containers of other projects whose network, processes or volumes it uses.
+    /// The containers of other projects whose network, processes or Docker volumes this project uses.
     pub joined: BTreeSet<String>,
 }
 
@@ -145,7 +146,7 @@ pub async fn stores(model: &Model, info: &Info, replicated: &[String]) -> io::Re
     };
     for (service, entry) in model.services() {
         let mut anonymous = local_image(&model.image_of(service)).await?.unwrap_or_default().volumes;
-        // The image may be missing, or may not tell. The replicated folders have recorded what it declares.
+        // The image may be missing, or may not list its volumes. The names of the replicated folders record them.
         let recorded = replicated.iter().filter_map(|folder| anonymous_in(model, folder));
         for (_, target) in recorded.filter(|(owner, _)| *owner == service) {
             anonymous.retain(|it| key_of_anonymous(service, it) != key_of_anonymous(service, &target));
@@ -245,7 +246,8 @@ async fn storage(model: &Model, key: &str) -> io::Result<Storage> {
     })
 }
 
-/// What is neither `replicated` nor `excluded`: paths, names of volumes, and `SERVICE:PATH` for anonymous volumes.
+/// Names the stores that are neither `replicated` nor `excluded`: by path, by the name of the Docker volume, or as
+/// `SERVICE:PATH` for an anonymous one.
 pub fn left_behind<'a>(
     stores: impl IntoIterator<Item = &'a Store>,
     replicated: &[String],
@@ -266,7 +268,7 @@ pub fn left_behind<'a>(
     names.collect::<BTreeSet<_>>().into_iter().collect()
 }
 
-/// The replicated folder of a volume that Docker keeps elsewhere on this node, or that several containers would need.
+/// Finds a replicated folder whose Docker volume lies elsewhere on this node, or that several containers would need.
 pub fn misplaced<'a>(stores: &[Store], replicated: &'a [String]) -> Option<&'a String> {
     stores.iter().find_map(|Store { kind, path }| {
         let (Kind::Named { name, .. } | Kind::Anonymous { name, .. }) = kind else { return None };

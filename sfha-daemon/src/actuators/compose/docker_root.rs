@@ -1,7 +1,8 @@
-//! Docker volumes on a node whose `data-root` is not the one that they were replicated from.
+//! Makes replicated Docker volumes usable on a node whose `data-root` differs from that of their source.
 //!
-//! A replicated folder has the same path on all nodes. Where Docker looks elsewhere, it gets a symbolic link. Unlike a volume
-//! with other options, a link suits every version of Compose, and still works once sfha has given the project back.
+//! A replicated folder has the same path on all nodes. If Docker looks elsewhere, sfha puts a symbolic
+//! link there. Unlike a Docker volume with other options, a link suits every version of Compose, and
+//! still works once sfha has given the project back.
 
 use std::io::ErrorKind;
 use std::os::unix::fs::symlink;
@@ -15,7 +16,7 @@ use crate::io::docker::Info;
 
 /// A link that this node lacks.
 pub struct Link {
-    /// Where its Docker looks for a volume.
+    /// The folder in which this node's Docker looks for the Docker volume.
     pub own: String,
     pub replicated: String,
 }
@@ -34,7 +35,7 @@ pub async fn missing_links(model: &Model, info: &Info, replicated: &[String]) ->
 }
 
 impl Link {
-    /// Whether the link would hide nothing. This function blocks.
+    /// Whether the link's place is free or an empty folder, so that the link would hide nothing. This function blocks.
     pub fn has_room(&self) -> bool {
         match fs::symlink_metadata(&self.own) {
             Ok(found) => found.is_dir() && fs::read_dir(&self.own).is_ok_and(|mut it| it.next().is_none()),
@@ -42,7 +43,7 @@ impl Link {
         }
     }
 
-    /// The kernel refuses to remove a folder that has files.
+    /// Creates the link, in place of an empty folder if there is one. The kernel refuses to remove a folder with files.
     pub fn create(&self) -> io::Result<()> {
         match fs::remove_dir(&self.own) {
             Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),

@@ -23,7 +23,7 @@ pub struct Inputs {
     pub has_project: bool,
     /// Those of `.env`.
     pub variables: BTreeMap<String, String>,
-    /// Some may not exist.
+    /// The files from which Compose reads the project. Some of them may not exist.
     #[serde(default)]
     pub files: BTreeSet<PathBuf>,
 }

@@ -42,7 +42,8 @@ impl Project {
                 docker::remove(&new.id).await?;
             }
         }
-        // Version 1 puts its ID before the name of a container that it replaces, and leaves it there if the new one fails.
+        // Compose version 1 prefixes the name of a container that it replaces with that container's ID. The prefix
+        // stays if the new container fails.
         for old in all.iter().filter(|it| self.has_created(it)) {
             if let Some((prefix, name)) = old.name.trim_start_matches('/').split_once('_')
                 && old.id.get(..12) == Some(prefix)

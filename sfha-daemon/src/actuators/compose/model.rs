@@ -1,4 +1,4 @@
-//! A project as Compose reads it, and the commands of Compose. It may hold secrets, and is never logged.
+//! A project as Compose reads it, and the commands of Compose. A model may hold secrets, and is never logged.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -23,7 +23,7 @@ use crate::actuators::child;
 /// Docker's plugin, then the separate program of Debian 12.
 const PROGRAMS: [&[&str]; 2] = [&["docker", "compose"], &["docker-compose"]];
 
-/// Hooks in containers of their own, and services that a plugin provides.
+/// The keys whose processes sfha cannot confine: hooks in containers of their own, and services that a plugin provides.
 const UNCONFINABLE: [&str; 2] = ["pre_start", "provider"];
 
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
@@ -45,7 +45,7 @@ pub struct Model {
     document: Value,
     name: String,
     pub inputs: Inputs,
-    /// The folder has another version by now, whose `.env` Compose must not read.
+    /// The project's folder holds a newer version than this model, so Compose must not read the folder's `.env`.
     #[serde(skip)]
     is_earlier: bool,
 }
@@ -99,7 +99,8 @@ impl Model {
         Sha256::digest(self.document.to_string()).into()
     }
 
-    /// Two versions of Compose resolve the same files differently.
+    /// Whether two models are the same project.
+    /// Equal inputs are enough, because two versions of Compose resolve the same files differently.
     pub fn is_same(&self, other: &Self) -> bool {
         (self.inputs.is_complete && self.inputs == other.inputs)
             || (self.name == other.name
@@ -107,7 +108,7 @@ impl Model {
                 && self.inputs.variables == other.inputs.variables)
     }
 
-    /// This earlier version, to be run by this node's Compose.
+    /// Prepares this earlier version to run instead of the `present` one, with this node's Compose program.
     pub fn in_place_of(self, present: Option<Self>) -> Self {
         Self { program: present.map_or(self.program, |it| it.program), is_earlier: true, ..self }
     }
@@ -155,7 +156,7 @@ impl Model {
         self.mounts().filter(|it| !it.is_written).filter_map(|it| it.source).chain(files)
     }
 
-    /// The addresses of the host that its `ports` name. Version 1 keeps the short form.
+    /// The host addresses that the project's `ports` name. Compose version 1 leaves a port in its short form.
     pub fn published_addresses(&self) -> impl Iterator<Item = IpAddr> {
         self.services().flat_map(|(_, it)| list(&it["ports"])).filter_map(|port| {
             let address = port["host_ip"].as_str().or_else(|| port.as_str()?.rsplitn(3, ':').nth(2))?;
@@ -204,7 +205,7 @@ impl Model {
         &self.document["networks"][key]
     }
 
-    /// Docker's name for that entry.
+    /// Docker's name for the network that has this `key` in the project's `networks:`.
     pub fn network_name(&self, key: &str) -> String {
         let named =
             self.network(key)["name"].as_str().or((self.network(key)["external"] == true).then_some(key));
@@ -236,7 +237,7 @@ impl Model {
         self.document["volumes"][name] = serde_json::json!({"external": true, "name": name});
     }
 
-    /// A key that has Compose start something outside the control group of its service, as `SERVICE.KEY`.
+    /// Finds a key that makes Compose start something outside the control group of its service, as `SERVICE.KEY`.
     pub fn unconfinable_key(&self) -> Option<String> {
         let mut all = self.services().flat_map(|(name, it)| UNCONFINABLE.map(|key| (name, key, &it[key])));
         all.find(|(.., value)| list(value).any(|it| !it.is_null()))
@@ -274,7 +275,7 @@ impl Model {
     /// Runs a command of Compose on the confined project. Its messages go to the unit's journal, and the last error is returned.
     pub async fn run(&self, parent: &str, arguments: &[&str]) -> Result<()> {
         let mut command = command(&self.program, &self.folder);
-        // Version 1 refuses /dev/null.
+        // An empty file stands in for `.env`, because Compose version 1 refuses /dev/null.
         let no_variables = self.is_earlier.then(|| tempfile::NamedTempFile::new_in("/run")).transpose()?;
         if let Some(file) = &no_variables {
             command.args(["--project-name", &self.name, "--env-file"]).arg(file.path());

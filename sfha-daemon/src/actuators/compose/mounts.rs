@@ -92,7 +92,8 @@ pub fn table() -> String {
     String::from_utf8_lossy(&fs::read("/proc/self/mounts").unwrap_or_default()).into_owned()
 }
 
-/// Where the host has mounted anything but the folders of volumes. The daemon's sandbox has more mounts than the host.
+/// Lists the host's mount points, except the folders of volumes. They are read from process 1, because the daemon's
+/// sandbox has more mounts than the host.
 pub fn of_host() -> Vec<String> {
     let point = |line: &str| {
         let mut fields = line.split(' ').skip(3);

@@ -17,9 +17,9 @@ use crate::io::docker::networks::{self, Network};
 #[derive(Default)]
 struct Joined {
     name: String,
-    /// Compose does not create it.
+    /// Compose does not create this network.
     is_external: bool,
-    /// Those that the project gives to its containers.
+    /// The fixed addresses that the project gives its containers in this network.
     addresses: Vec<IpAddr>,
 }
 
@@ -28,7 +28,7 @@ enum Step {
     Keep,
     Remove,
     Create,
-    /// Docker chooses another subnet.
+    /// Create the network, but let Docker choose another subnet.
     CreateElsewhere,
 }
 
@@ -54,7 +54,7 @@ fn joined(model: &Model) -> Vec<Joined> {
 pub async fn of_holder(model: &Model) -> Vec<Network> {
     let mut all = Vec::new();
     for network in joined(model) {
-        // The project also runs if Docker does not describe one.
+        // A network that Docker does not describe is left out: the project runs all the same.
         all.extend(networks::inspect(&network.name).await.ok().flatten().filter(|it| it.scope == "local"));
     }
     all
@@ -65,15 +65,17 @@ impl Joined {
         self.addresses.iter().all(|address| network.subnets().any(|it| it.contains(address)))
     }
 
-    /// Compose refuses a network of its own that lacks its label.
+    /// Whether the project can use this node's `own` network. That network must contain the fixed addresses and, unless
+    /// it is external, have the label without which Compose refuses it.
     fn fits(&self, own: &Network, wanted: Option<&Network>) -> bool {
         let key = wanted.and_then(Network::compose_key).filter(|_| !self.is_external);
         self.has_addresses_in(own) && key.is_none_or(|key| own.compose_key() == Some(key))
     }
 
-    /// An operator may have given this node's network other options on purpose, so it stays if the project can use it.
+    /// Decides how to bring this node's `own` network closer to the holder's. A network that the project can use stays,
+    /// because an operator may have given it other options on purpose.
     fn next_step(&self, own: Option<&Network>, wanted: &Network, routes: &[IpNet]) -> Step {
-        // Docker accepts a subnet that would hide this node's LAN.
+        // Check the routes here, because Docker would accept a subnet that hides this node's LAN.
         let mut others =
             routes.iter().filter(|route| own.is_none_or(|own| own.subnets().all(|it| it != **route)));
         let is_taken = wanted.is_bridge()
@@ -87,11 +89,11 @@ impl Joined {
         }
     }
 
-    /// Returns the network that this node has afterwards.
+    /// Creates or replaces the network to match the `wanted` one. Returns the network that this node has afterwards.
     async fn provide(&self, wanted: Option<&Network>) -> io::Result<Option<Network>> {
         let mut own = networks::inspect(&self.name).await?;
         let Some(wanted) = wanted else { return Ok(own) };
-        // A removal, and then a creation.
+        // At most two steps are needed: a removal, and then a creation.
         for _ in 0..2 {
             let step = self.next_step(own.as_ref(), wanted, &routes());
             let outcome = match step {
@@ -117,14 +119,16 @@ impl Joined {
 }
 
 impl Project {
-    /// The networks of its last run, on this node or another.
+    /// The networks of the project's last run, on this node or another.
     pub(super) fn networks(&self) -> Vec<Network> {
         self.noted(Note::Networks).unwrap_or_default()
     }
 
-    /// Returns the name of a network that would still keep the project from starting.
+    /// Creates the project's networks on this node.
+    /// Returns the name of one that would still keep the project from starting.
     ///
-    /// If the project `starts`, its files may describe new networks, so Compose creates those that are not external.
+    /// If the project `starts`, its files may describe new networks, so only external ones are created here.
+    /// Compose creates the others.
     pub(super) async fn provide_networks(&self, model: &Model, starts: bool) -> io::Result<Option<String>> {
         let (all, mut lacking) = (self.networks(), None);
         for network in joined(model).into_iter().filter(|it| it.is_external || !starts) {
@@ -133,7 +137,7 @@ impl Project {
                 Ok(Some(own)) => network.fits(&own, wanted),
                 Ok(None) => !network.is_external && wanted.is_none(),
                 Err(error) if network.is_external => return Err(error),
-                // A start repairs a network of its own that exists twice.
+                // Docker fails if a network of the project exists twice, and the next start repairs that.
                 Err(_) => true,
             };
             lacking = lacking.or((!works).then_some(network.name));
@@ -142,7 +146,7 @@ impl Project {
     }
 }
 
-/// The IPv4 networks that this node reaches, but for default routes.
+/// The IPv4 networks to which this node has a route, except default routes.
 fn routes() -> Vec<IpNet> {
     let route = |line: &str| {
         let field = |index| u32::from_str_radix(line.split('\t').nth(index)?, 16).ok();

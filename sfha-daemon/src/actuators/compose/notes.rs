@@ -45,9 +45,10 @@ pub struct Settings {
     pub start_timeout: Duration,
     pub stop_timeout: Duration,
     pub replicated: Vec<String>,
-    /// Has the [approved](super::approval) version.
+    /// The file that holds the [approved](super::approval) version.
     pub approval_file: Option<PathBuf>,
-    /// Tells where the [unreplicated](super::unreplicated) folders of a project with a volume are.
+    /// For a project with a volume, the file that records which host has each
+    /// [unreplicated](super::unreplicated) folder.
     pub hosts_file: Option<PathBuf>,
     #[serde(default)]
     pub local_data: bool,

@@ -25,7 +25,7 @@ pub struct Candidate<'a> {
     pub replicated: &'a [String],
     pub excluded: &'a [String],
     pub vips: Vec<IpAddr>,
-    /// Its Compose files and its images come from the holder.
+    /// The project's Compose files and images come from the holder.
     pub follows: bool,
     /// What another node runs, or ran last.
     pub wanted: Option<&'a Version>,
@@ -33,7 +33,8 @@ pub struct Candidate<'a> {
 
 impl Candidate<'_> {
     pub async fn lack(&self) -> io::Result<Option<Lack>> {
-        // An operator may be replacing a network of a stopped project. Its next start creates what is missing then.
+        // Leave the networks of a stopped project alone: an operator may be replacing one.
+        // The next start creates what is missing.
         let network = match self.wanted.is_some() || self.project.networks().is_empty() {
             true => self.project.provide_networks(self.model, false).await?,
             false => None,
@@ -77,7 +78,7 @@ impl Candidate<'_> {
         Ok(None)
     }
 
-    /// A replicated folder that Docker cannot be made to use.
+    /// Finds a replicated folder that this node's Docker cannot be made to use.
     async fn misplaced(&self) -> io::Result<Option<String>> {
         let links = docker_root::missing_links(self.model, self.info, self.replicated).await?;
         let blocked = tokio::task::spawn_blocking(|| links.into_iter().find(|it| !it.has_room())).await?;

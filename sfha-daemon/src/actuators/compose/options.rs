@@ -1,5 +1,5 @@
-//! Projects that were started with `-p`, `-f`, `--env-file` or variables of a shell. sfha passes none of these, and would
-//! run them on other volumes or with other settings.
+//! Detects projects that were started with `-p`, `-f`, `--env-file` or variables of a shell. sfha passes none of these
+//! to Compose, so it would run such a project on other Docker volumes or with other settings.
 
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
@@ -63,7 +63,8 @@ fn check(container: &Container, model: &Model) -> Result<(), Failure> {
     changed.map_or(Ok(()), |name| Err(invalid(container.service(), name, "project-other-value")))
 }
 
-/// The name of a variable, or the target of a written folder, for which the container has another value than its files.
+/// Finds the first difference between a container and the project's files. Returns the name of a variable, or the
+/// target of a writable mount.
 fn first_change<'a>(container: &'a Container, model: &'a Model) -> Option<&'a str> {
     let service = model.service(container.service());
     // The versions of Compose differ in whether they double a `$`.

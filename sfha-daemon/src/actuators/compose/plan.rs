@@ -18,8 +18,8 @@ const JOB_TIME: Duration = Duration::from_secs(240);
 /// For Docker's own work at a stop.
 const STOP_MARGIN: Duration = Duration::from_secs(2);
 
-/// How much later a service stops than its clients, if the project does not order them. A request that loses its database may
-/// try to reconnect for the whole grace period.
+/// How much later a service stops than its clients, if the project does not order them. A request that loses its
+/// database may try to reconnect for the whole grace period.
 const REQUEST_TIME: Duration = Duration::from_secs(1);
 
 const LONGEST: Duration = Duration::from_millis(MAX_SERVICE_TIMEOUT_MS);
@@ -140,7 +140,7 @@ pub struct Stop {
     pub grace: Duration,
 }
 
-/// Whether a variable of the client has the server as a host: `DB_HOST=db:3306`, or `URL=mysql://user@db/blog`.
+/// Whether a variable of the client names the server as a host, as in `DB_HOST=db:3306` or `URL=mysql://user@db/blog`.
 fn is_client_of(model: &Model, client: &str, server: &str) -> bool {
     let is_server = |text: &str| text.split([':', '/']).next() == Some(server);
     model.service(client)["environment"].as_object().into_iter().flatten().any(|(name, value)| {

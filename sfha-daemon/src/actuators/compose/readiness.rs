@@ -21,7 +21,8 @@ use crate::io::docker::{self, Info};
 
 const INTERVAL: Duration = Duration::from_secs(3);
 
-/// An operator who has just started a project learns of a container that ends at once.
+/// How often the problems of containers are read. The interval is short, so that an operator who has just started a
+/// project learns of a container that ends at once.
 const CONTAINER_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Compose takes up to a second of processor time. It reads a project again when its files have changed, or after this
@@ -39,7 +40,7 @@ pub struct Findings {
     pub lacks: BTreeMap<String, Lack>,
     /// Only where the operator has not set `local_data`.
     pub local_data: BTreeMap<String, Vec<String>>,
-    /// What it shares with a service that a move could separate from it.
+    /// What the service shares with another service, from which a move could separate it.
     pub missing_ties: BTreeMap<String, MissingTie>,
     /// Of the projects that run here.
     pub containers: BTreeMap<String, Problems>,
@@ -137,7 +138,7 @@ impl Watcher {
         }
         let model = match self.read.as_ref().map(|it| &it.model) {
             Some(Ok(model)) => model,
-            // Its files come with the first copy.
+            // The project's files only arrive with the first copy of the volume.
             Some(Err(_)) if files.volume.is_some() && is_empty(project.folder.clone()).await => {
                 return Ok(Some((Obstacle::NotInSync, None)));
             }

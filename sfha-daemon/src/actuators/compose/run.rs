@@ -112,7 +112,7 @@ impl Project {
         }
         let (old, mut model) = (self.tidy(&written).await?, written.clone());
         data::adopt_volumes(&mut model, &info, &settings.replicated).await?;
-        // Compose reports a network that is still missing.
+        // A network that is still missing is ignored here, because Compose reports it.
         self.provide_networks(&model, true).await?;
         version::use_fetched(&mut model).await?;
         let parent = if info.uses_systemd() { self.slice.clone() } else { self.group() };

@@ -1,4 +1,5 @@
-//! When a container is restarted, and when it has failed for good. It gets observations and the time, and does no IO.
+//! Decides when a container is restarted, and when it has failed for good. The caller supplies observations and the
+//! time: this module does no IO.
 
 use std::time::Duration;
 
@@ -13,13 +14,15 @@ use crate::io::docker::Health;
 const STABLE: Duration = Duration::from_secs(10);
 const FIRST_PAUSE: Duration = Duration::from_millis(100);
 
-/// Docker goes up to a minute, during which an application would not see that its database is back.
+/// Docker pauses for up to a minute, during which an application would not see that its database is back.
 const LONGEST_PAUSE: Duration = Duration::from_secs(2);
 
-/// Earlier ends no longer count after a run of this length. A large application takes long to fail at its start.
+/// After a run of this length, the container's earlier exits are forgotten.
+/// A large application takes long to fail at its start.
 const RECOVERED: Duration = Duration::from_secs(60);
 
-/// An operator's `compose up` stops a container and then starts its successor. The two must not write to one volume.
+/// Added to the pause of a container that an operator has stopped. An operator's `compose up` stops a container and
+/// then starts its successor, and the two must not write to one Docker volume.
 const OPERATOR_PAUSE: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -66,24 +69,26 @@ pub enum Life {
 
 #[derive(Debug, Clone, Copy)]
 pub enum Observation {
-    /// Its process is in the project's slice.
+    /// The container's process is in the project's slice.
     Runs,
     Checked(Health),
-    /// One that `is_early` was started before Docker had found its dependency healthy. It is restarted after any failure.
+    /// The container has exited. If it `is_early`, it was started before Docker had found its dependency healthy, and
+    /// it is restarted after any failure.
     Ended {
         code: i64,
         is_early: bool,
     },
-    /// A client of Docker has caused that end.
+    /// A client of Docker has caused the exit that was just observed.
     StoppedByOperator,
-    /// sfha has stopped it, so that it joins the new network of another container.
+    /// sfha has stopped the container, so that its restart joins the new network of another container.
     LostNetwork,
     Restarted,
 }
 
 pub struct Supervision {
     pub life: Life,
-    /// Docker has found it healthy, in this run or an earlier one. A check that never passes is often wrong itself.
+    /// Docker has found the container healthy, in this run or an earlier one.
+    /// A health check that has never passed is often wrong itself.
     pub has_passed: bool,
     pub has_completed: bool,
     policy: Policy,
@@ -125,6 +130,7 @@ impl Supervision {
         }
     }
 
+    /// Records an observation.
     /// Fails if the container has been in trouble for longer than `limit`, or has failed and is not restarted.
     pub fn observe(&mut self, observation: Observation, limit: Duration, now: Instant) -> Result<()> {
         match observation {
@@ -153,7 +159,7 @@ impl Supervision {
     fn ended(&mut self, code: i64, is_early: bool, limit: Duration, now: Instant) -> Result<()> {
         let restarts = self.policy.restarts(code, self.restarts) || (is_early && code != 0);
         let was_stable = self.has_run_for(STABLE, now);
-        // A job may repeat itself by `restart: always`.
+        // A clean exit after a stable run is no trouble: a job may repeat itself by `restart: always`.
         if code != 0 || (restarts && !was_stable) {
             self.ending_since.get_or_insert(now);
             ensure!(restarts && !self.has_been_ending_for(limit, now), "exited ({code})");
@@ -182,7 +188,7 @@ mod tests {
     const GOOD: Observation = Checked(Health::Healthy);
     const BAD: Observation = Checked(Health::Unhealthy);
 
-    /// Each observation has its second. The limit is 30 s.
+    /// Plays observations, each at its given second, with a limit of 30 s. Describes the container's final state.
     fn outcome(policy: Policy, story: &[(u64, Observation)]) -> String {
         let begun = Instant::now();
         let (mut container, mut now) = (Supervision::new(policy, false, begun), begun);

@@ -1,4 +1,5 @@
-//! What a replicated project depends on outside its replicated folders. The operator keeps it the same on all nodes.
+//! What a replicated project depends on outside its replicated folders.
+//! The operator has to keep these things the same on all nodes.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -13,9 +14,9 @@ use super::mounts::{self, is_inside};
 
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Surroundings {
-    /// The mounted paths that a symbolic link leads into a replicated folder, with their real paths.
+    /// The mounted paths that lead into a replicated folder through a symbolic link, each with its real path.
     pub links: BTreeMap<String, String>,
-    /// What Compose reads, such as an `env_file`.
+    /// The digests of the files that Compose reads outside the replicated folders, such as an `env_file`.
     files: BTreeMap<String, Digest>,
 }
 
@@ -44,7 +45,7 @@ impl Surroundings {
         }
     }
 
-    /// The first thing that differs on this node. This function blocks.
+    /// Finds the first link or file that differs on this node. This function blocks.
     pub fn difference(&self, excluded: &[String]) -> Option<(Obstacle, String)> {
         if let Some((path, real)) =
             self.links.iter().find(|(path, real)| mounts::resolved(path) != mounts::resolved(real))

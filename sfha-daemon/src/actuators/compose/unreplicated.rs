@@ -1,6 +1,7 @@
 //! Folders that a replicated project writes to outside its volume, such as one that a new Compose file has added.
 //!
-//! The volume notes on which host the project has last run with each of them. Another host would start it on an empty folder.
+//! A file in the volume records on which host the project last ran with each such folder. Another host would start the
+//! project on an empty folder.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -24,10 +25,11 @@ enum Claim {
     Link { link_on: String, to: String },
 }
 
-/// Notes that the project runs with the `folders` of this host. It fails if this host has nothing in a folder that another
-/// one has used, unless each node is meant to have its own `local_data`.
+/// Records in `file` that the project runs with the `folders` of this host. Fails if this host has nothing in a folder
+/// that another host has used, unless `local_data` says that each node is meant to have its own.
 ///
-/// The `links` lead into the volume on this host. A host that lacks one would have other files in its place, or none, which `local_data` does not excuse.
+/// The `links` lead into the volume on this host, and are recorded too. A host that lacks a recorded link fails even
+/// with `local_data`: it would have other files in the link's place, or none.
 pub fn claim(
     file: &Path,
     folders: &[String],

@@ -17,7 +17,8 @@ use crate::io::docker::{Container, Info};
 /// What a transfer of an image leaves free on Docker's disk.
 const RESERVE_BYTES: u64 = 256 << 20;
 
-/// The store of containerd reports the size of compressed layers. Unpacked, they are usually up to this much larger.
+/// The image store of containerd reports the size of compressed layers.
+/// Unpacked, they are usually larger by up to this factor.
 const COMPRESSION: u64 = 3;
 
 /// By service of the cluster.

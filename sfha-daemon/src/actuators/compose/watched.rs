@@ -25,7 +25,7 @@ pub struct Watched {
     /// sfha has run its check with success, ahead of Docker.
     has_passed_early: bool,
     inspected: Instant,
-    /// The main process of the container whose network it shares.
+    /// The main process of the other container whose network this one shares.
     network_owner: Option<u32>,
 }
 
@@ -72,7 +72,8 @@ impl Watched {
         is_met || (!need.is_required && (self.is_done() || self.problem().is_some()))
     }
 
-    /// Fails if the container has failed for good. While it runs, no answer of Docker is needed.
+    /// Looks at the container once, and restarts it when that is due. Fails if the container has failed for good. A
+    /// running container needs no answer from Docker.
     pub async fn tend(&mut self, project: &Project, limit: Duration, is_early: bool) -> Result<()> {
         match self.supervision.life {
             Life::Running { .. } if project.has_in_slice(&self.container) == Some(true) => {
@@ -119,7 +120,8 @@ impl Watched {
         Ok(())
     }
 
-    /// A container that restarts gets a new network. Docker leaves those that have joined it in the old one, without any interface.
+    /// Stops this container for a restart if the container whose network it shares has restarted. That container gets a
+    /// new network, and Docker leaves this one in the old network, without any interface.
     async fn follow_network(&mut self, limit: Duration) -> Result<()> {
         let Some(name) = self.container.host_config.network_mode.strip_prefix("container:") else {
             return Ok(());
