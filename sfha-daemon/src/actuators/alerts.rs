@@ -1,4 +1,4 @@
-//! Sends one message to one target, once. No error quotes a URL or an answer.
+//! Makes one attempt to send one alert to one target. No error quotes the URL or the target's answer.
 
 mod mail;
 
@@ -28,18 +28,18 @@ const MAX_CHAT_BYTES: usize = 1990;
 #[derive(Debug)]
 pub struct NotSent {
     pub error: CheckError,
-    /// The receiver asks for this pause.
+    /// How long the target has asked to wait before the next attempt.
     pub pause: Duration,
     pub extent: Extent,
 }
 
-/// What a failure is about.
+/// Whether a failure concerns the whole target or only one message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Extent {
     Target,
-    /// The receiver may take the next one.
+    /// The target has refused this message, but may accept the next one.
     Message,
-    /// The others have the message, so it is not sent again.
+    /// Only some recipients of a mail have failed. The others have the message, so it is not sent again.
     SomeRecipients,
 }
 
@@ -49,7 +49,7 @@ impl From<CheckError> for NotSent {
     }
 }
 
-/// Without a message, it sends a heartbeat.
+/// Sends the `alert` to the target, or a heartbeat if `alert` is `None`.
 pub async fn send(target: &Target, cluster: &str, alert: Option<&Waiting>) -> Result<(), NotSent> {
     let attempt = async {
         match target {
@@ -57,7 +57,7 @@ pub async fn send(target: &Target, cluster: &str, alert: Option<&Waiting>) -> Re
                 mail::send(server.clone(), alert.ok_or(CheckError::Url)?.message.clone()).await
             }
             Target::Http { kind, url } => {
-                // It reads the system's certificates, which can change at any time.
+                // Building a client reads the system's certificates, which can change at any time.
                 let client = tokio::task::spawn_blocking(|| http::client(None))
                     .await
                     .map_err(|_| CheckError::Killed)??;
@@ -84,7 +84,7 @@ fn request(
     let whole = format!("{title}\n\n{text}");
     let body = match kind {
         TargetKind::Ntfy => {
-            // A header could only have ASCII.
+            // The title goes into the query, because a header can only hold ASCII.
             url.query_pairs_mut().append_pair("title", title);
             if alert.occasion == Occasion::Begin && url.query_pairs().all(|(key, _)| key != "priority") {
                 url.query_pairs_mut().append_pair("priority", "high");
@@ -95,7 +95,7 @@ fn request(
                 .body(cut(text, MAX_TEXT_BYTES));
         }
         TargetKind::Slack => {
-            // Mattermost and Discord would notify `@all` or `@everyone`.
+            // `@` is defused too, or Mattermost and Discord would notify everybody at `@all` or `@everyone`.
             let escaped = whole
                 .replace('&', "&amp;")
                 .replace('<', "&lt;")
@@ -141,7 +141,7 @@ async fn call(request: RequestBuilder) -> Result<(), NotSent> {
     }
     let mut seconds = answer.headers().get(RETRY_AFTER).and_then(|it| it.to_str().ok()?.parse().ok());
     if status == StatusCode::TOO_MANY_REQUESTS && seconds.is_none() {
-        // Telegram's way.
+        // Telegram gives the pause in the body instead of a header.
         let body = answer.chunk().await.ok().flatten().unwrap_or_default();
         seconds =
             serde_json::from_slice::<Value>(&body).unwrap_or_default()["parameters"]["retry_after"].as_u64();

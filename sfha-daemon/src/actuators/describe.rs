@@ -1,4 +1,4 @@
-//! The daemon has no sentences. It asks `sfha describe` for them.
+//! Asks `sfha describe` for sentences, since the daemon itself has none.
 
 use std::process::Stdio;
 
@@ -8,7 +8,7 @@ use super::child::{self, Running};
 
 const MAX_TEXT_BYTES: u64 = 8192;
 
-/// In the language of this machine, unless the document names one.
+/// Returns the text for a `document`, in the language of this machine unless the document names one.
 pub async fn describe(options: &[&str], document: &[u8]) -> Option<String> {
     let mut command = child::command(sfha_proto::program_path("sfha"), None);
     let language = ["SFHA_LANG", "LC_ALL", "LC_MESSAGES", "LANG"];

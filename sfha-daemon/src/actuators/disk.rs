@@ -71,13 +71,13 @@ impl Disk {
         self.leases.send_replace(leases);
     }
 
-    /// As [`Self::last_leases`].
+    /// The nodes that were last seen running a release with leases, as read at the start or stored since.
     #[must_use]
     pub fn upgraded(&self) -> BTreeSet<NodeId> {
         self.upgraded.borrow().clone()
     }
 
-    /// As [`Self::store_leases`].
+    /// Writes the upgraded nodes in the background, like [`Self::store_leases`].
     pub fn store_upgraded(&self, nodes: BTreeSet<NodeId>) {
         self.upgraded.send_replace(nodes);
     }
@@ -104,7 +104,7 @@ impl Disk {
     }
 }
 
-/// Reads the file, and writes each later value to it.
+/// Loads the file into a channel, and writes each value that is later sent on the channel back to the file.
 fn remember<T>(path: PathBuf) -> watch::Sender<T>
 where
     T: Serialize + DeserializeOwned + Default + Clone + Send + Sync + 'static,

@@ -127,22 +127,22 @@ impl Driver {
         answer
     }
 
-    /// The server would not react to a stop.
+    /// Whether the server hangs and may be killed. A hung server would not react to a stop.
     pub fn needs_kill(&self, service: &Service) -> bool {
         self.is_hung.load(Ordering::Relaxed) && Self::may_kill(service)
     }
 
-    /// Redis gets its time even if it hangs: it may have data that is on no disk.
+    /// Whether a hung server may be killed. Redis gets its time to stop even then: it may have data that is on no disk.
     pub fn may_kill(service: &Service) -> bool {
         service.replicas.as_ref().is_some_and(|it| it.driver != Kind::Redis)
     }
 
-    /// Killed processes of the server may still wait for their disk.
+    /// Whether killed processes of the server may still be waiting for their disk.
     pub fn is_stalled(&self) -> bool {
         self.is_stalled.load(Ordering::Relaxed)
     }
 
-    /// A stop sets it when it leaves them behind, and clears it once they have ended.
+    /// A stop sets this flag when it leaves killed processes behind, and clears it once they have ended.
     pub fn set_stalled(&self, is_stalled: bool) {
         self.is_stalled.store(is_stalled, Ordering::Relaxed);
     }

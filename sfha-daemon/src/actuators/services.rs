@@ -154,7 +154,7 @@ impl Services {
         self.leases.end_all();
     }
 
-    /// Tells the next start of a service which files follow it.
+    /// Records which files are replicated with a service, for its next start.
     pub fn set_files(&self, name: &str, files: Files) {
         *lock(&self.task(name).0.files) = files;
     }

@@ -21,7 +21,7 @@ const QUERY_TIMEOUT: Duration = Duration::from_secs(10);
 /// A stop waits this long to learn whether the disk has stalled.
 const CHECK_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// A promotion waits until the disk has stored what the copy was receiving.
+/// The time limit of a promotion, which waits until the disk has stored what the copy was receiving.
 const LEAD_TIMEOUT: Duration = Duration::from_secs(600);
 
 const START_TIMEOUT: Duration = Duration::from_secs(20);
@@ -78,7 +78,8 @@ pub(crate) fn settings_of(service: &Service) -> Option<Settings> {
     Some(Settings { volume, is_project: Project::of(&unit).is_some(), unit })
 }
 
-/// Where the anonymous volumes of a project have been so far.
+/// For each folder that replaces an anonymous Docker volume of the service, where the data still is. `None` if the
+/// project cannot be examined.
 pub(crate) async fn origins(service: &Service) -> Option<BTreeMap<String, String>> {
     let Some(project) = Project::of(&service.unit) else { return Some(BTreeMap::new()) };
     Some(project.data().await.ok()?.origins)

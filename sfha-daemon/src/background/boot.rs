@@ -21,7 +21,7 @@ use crate::storage::files;
 /// What `systemctl disable` runs for an init script.
 const SYSV_INSTALL: &str = "/lib/systemd/systemd-sysv-install";
 
-/// Has the links that enable units, mostly in folders such as `multi-user.target.wants`.
+/// The folder with the links that enable units, mostly in subfolders such as `multi-user.target.wants`.
 const LINKS: &str = "/etc/systemd/system";
 
 /// Runs until the event loop has ended. `joined`: this node has just become a member.
@@ -117,10 +117,10 @@ async fn disable(systemd: &Systemd, unit: &str) {
     }
 }
 
-/// Disables a unit at boot, so that a power cut does not enable it again.
+/// Disables a unit at boot and syncs the change to disk, so that a power cut does not enable the unit again.
 ///
 /// # Errors
-/// Those of systemd. A failed sync is only logged: a bad disk must not keep a node out of its cluster.
+/// systemd fails to disable the unit. A failed sync is only logged: a bad disk must not keep a node out of its cluster.
 pub async fn disable_on_disk(systemd: &Systemd, unit: &str) -> Result<(), SystemdError> {
     let sync = || sync_links().map_err(|error| files::write_failed(Path::new(LINKS), &error));
     if systemd.disable(unit).await?

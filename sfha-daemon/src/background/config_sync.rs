@@ -120,7 +120,7 @@ impl ConfigSync {
         self.state.send_replace(Some(after));
     }
 
-    /// The present state, and what the edits of `config.yml` or that `other` file would change in it.
+    /// Returns the present state, and what the edits of `config.yml`, or of the `other` file, would change in it.
     ///
     /// # Errors
     /// `file-invalid` with all findings.
@@ -134,10 +134,10 @@ impl ConfigSync {
         .await
     }
 
-    /// Sends a plan to the cluster. `config.yml` follows as after any change.
+    /// Has the cluster apply a plan, and then updates `config.yml` as after any change.
     ///
     /// # Errors
-    /// Why the cluster refuses it; `config-changed` if the settings are no longer those of `state`.
+    /// The cluster's reason for refusing the plan; `config-changed` if the settings have changed since `state`.
     pub async fn carry_out(&self, plan: &Plan, state: &ClusterState) -> Result<(), Failure> {
         let _turn = self.turn.lock().await;
         let until = Instant::now() + SYNC_DEADLINE;
@@ -200,7 +200,7 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// `None` if the shared settings stay the same.
+    /// The command that applies this plan to `state`; `None` if the shared settings stay the same.
     #[must_use]
     pub fn command(&self, state: &ClusterState) -> Option<Command> {
         Some(Command::Configure {

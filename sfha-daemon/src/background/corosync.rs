@@ -18,7 +18,7 @@ use crate::io::systemd::{COROSYNC, HANDOVER, Systemd};
 
 const UNIT_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
-/// A running Corosync that accepts no connection for this long hangs. One that forms a large ring takes seconds.
+/// A running Corosync counts as hung if it accepts no connection for this long. Forming a large ring takes seconds.
 const HANG_TIMEOUT: Duration = Duration::from_secs(30);
 
 const VERSION_CHECK_INTERVAL: Duration = Duration::from_secs(10);

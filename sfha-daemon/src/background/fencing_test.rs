@@ -23,8 +23,8 @@ const FIRST_TEST_DELAY: Duration = Duration::from_secs(2);
 /// that was just lost within this time.
 const RETEST_DELAY: Duration = Duration::from_secs(15);
 
-/// Time until the next test if a device was not reached, as after a boot without the line. A refused login is not repeated
-/// that often: it could lock the account.
+/// Time until the next test if a device was not reached, as after a boot without the line. A refused login is not
+/// retried this often, because that could lock the account.
 const UNREACHED_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Tests all devices of these nodes, and whether they report running nodes as off.

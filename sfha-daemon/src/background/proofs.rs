@@ -18,9 +18,11 @@ use crate::storage::remembered;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 
+/// How long a service must run well to count as proven.
 /// An application that lacks something often ends in its first seconds.
 const PROVING_TIME: Duration = Duration::from_secs(10);
 
+/// How often the proof of a running service is renewed, in seconds.
 /// Each renewal is written to disk, and sent to all nodes.
 const RENEWAL_S: i64 = 3600;
 
@@ -35,7 +37,7 @@ struct Run {
     lasts: bool,
 }
 
-/// Runs until the event loop has ended. `wanted` has the versions that other nodes run.
+/// Keeps the proofs up to date until the event loop has ended. `wanted` has the versions that other nodes run.
 pub async fn keep(
     core: CoreHandle,
     file: PathBuf,
@@ -92,12 +94,12 @@ pub async fn keep(
             Ok(()) = wanted.changed() => {}
             () = clock::pause(if is_proving { INTERVAL } else { 60 * INTERVAL }) => {}
         }
-        // A takeover changes the status many times.
+        // Let changes accumulate: a takeover changes the status many times.
         tokio::time::sleep(INTERVAL / 5).await;
     }
 }
 
-/// Whether a drill has just found that the service no longer works here.
+/// Whether a drill that is under way has found that the service fails on this node.
 fn is_refuted(status: &ClusterStatus, service: &str) -> bool {
     let mut trials = status.operations.iter().filter(|it| !it.has_ended()).flat_map(|it| &it.trials);
     trials.any(|it| {
@@ -107,7 +109,7 @@ fn is_refuted(status: &ClusterStatus, service: &str) -> bool {
     })
 }
 
-/// `None` until Docker's own checks have passed.
+/// Returns the record of a good run of this unit. For a project, it is `None` until Docker's health checks have passed.
 async fn prove(unit: &str, at: i64) -> Option<Run> {
     let version = match Project::of(unit) {
         Some(project) if project.is_healthy().await => Some(project.running_version()?),

@@ -1,4 +1,4 @@
-//! An alert by SMTP.
+//! Sends an alert by SMTP.
 
 use std::error::Error as _;
 use std::io;
@@ -17,10 +17,11 @@ use tokio::sync::oneshot;
 use super::{Extent, NotSent, TIMEOUT};
 use crate::actuators::probes::http::known_cause;
 
-/// The daemon's memory is locked.
+/// The stack of the mail thread is small, because the daemon's memory is locked.
 const STACK_BYTES: usize = 512 * 1024;
 
-/// In a thread of its own: a slow server or resolver must not hold up the threads that write the state.
+/// Sends the mail from a thread of its own:
+/// a slow server or resolver must not hold up the threads that write the state.
 pub async fn send(server: Mail, message: Message) -> Result<(), NotSent> {
     sfha_carriers::resolver::lookup(&server.host, server.port).await.map_err(|_| CheckError::Name)?;
     let mail = compose(&server, message).ok_or(CheckError::Url)?;
@@ -40,7 +41,8 @@ fn compose(server: &Mail, message: Message) -> Option<lettre::Message> {
     mail.subject(message.title).header(ContentType::TEXT_PLAIN).body(message.text).ok()
 }
 
-/// One address that no longer exists must not keep the mail from the others.
+/// Sends the mail. If the server refuses the message, each recipient is tried alone:
+/// one dead address must not keep the mail from the others.
 fn deliver(server: Mail, mail: &lettre::Message) -> Result<(), NotSent> {
     let (transport, all) = (transport(server).map_err(|error| not_sent(&error))?, mail.envelope());
     let Err(mut failed) = transport.send(mail).map_err(|error| not_sent(&error)) else { return Ok(()) };
@@ -65,7 +67,8 @@ fn transport(server: Mail) -> Result<SmtpTransport, smtp::Error> {
     if let Some((user, password)) = server.login {
         transport = transport.credentials((user, password.reveal()).into());
     }
-    // Some relays refuse the default, which is the loopback address. Others refuse a name without a domain.
+    // Greet with the host name: some relays refuse the default, which is the loopback address.
+    // Others refuse a name without a domain.
     if let Some(name) = nix::unistd::gethostname().ok().and_then(|it| it.into_string().ok()) {
         transport = transport.hello_name(ClientId::Domain(if name.contains('.') {
             name

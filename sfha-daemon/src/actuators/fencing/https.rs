@@ -90,7 +90,7 @@ impl Https {
             .with("cause", cause)
     }
 
-    /// Connects to any address of the URL's host, and sends nothing.
+    /// Checks that some address of the URL's host accepts a connection. Nothing is sent.
     ///
     /// # Errors
     /// `fence-unreachable`.

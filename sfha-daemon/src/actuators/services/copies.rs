@@ -51,7 +51,7 @@ impl Task {
 
     async fn step(&self, step: Step, service: &Service, context: &Context, progress: impl Fn(u8)) -> Answer {
         if let Some(volume) = Volume::of(&self.systemd, &self.name, service) {
-            // The stop that a stalled disk has left unfinished.
+            // A start first finishes the stop that a stalled disk has left unfinished.
             let is_left =
                 step == Step::Start && self.kept.contains(&self.name) && !volume.has_stalled().await;
             if (step == Step::Stop || is_left) && self.stop(service).await.is_err() {
@@ -105,10 +105,11 @@ impl Task {
         }
     }
 
-    /// A process that waits for a stalled disk cannot end, but once it is killed it never runs again. Its last write can only
-    /// reach this node's copy. The service stays on the list, and the guard keeps it from restarting.
+    /// Has the guard kill a service whose disk has stalled, and returns whether it is killed. A process that waits for
+    /// such a disk cannot end, but once killed it never runs again, and its last write can only reach this node's copy.
+    /// The service stays on the list of started services, and the guard keeps it from restarting.
     ///
-    /// A database has no counters that show a stall. If it `is_hung`, it is killed to find out.
+    /// A database has no counters that show a stall. If its server `is_hung`, the server is killed to find out.
     pub(super) async fn kill_if_stalled(&self, service: &Service, is_hung: bool) -> bool {
         let is_stalled = match Volume::of(&self.systemd, &self.name, service) {
             Some(volume) => volume.has_stalled().await,
@@ -134,7 +135,7 @@ impl Task {
         Some(self.with_driver(service, killable::groups(&self.systemd, &service.unit).await.ok()?.ok()?))
     }
 
-    /// Kills a server that hangs. Only a disk keeps a killed process from ending.
+    /// Kills a hung server, and returns whether its processes remain. Only a disk keeps a killed process from ending.
     async fn survives_its_kill(&self, service: &Service) -> bool {
         let outcome = self.systemd.kill(&service.unit).await;
         warn!(service = self.name, ?outcome, "killing the hung server");
@@ -152,7 +153,8 @@ impl Task {
         timeout(limit, ended).await.is_err()
     }
 
-    /// A server that was left on its stalled disk takes no step before it has ended.
+    /// Finishes the stop of a server that was killed on a stalled disk. Fails while its processes remain, so that the
+    /// copy takes no other step before they have ended.
     async fn finish_stalled_stop(&self, service: &Service) -> Result<(), DriverProblem> {
         if !self.driver.is_stalled() {
             return Ok(());

@@ -100,7 +100,8 @@ impl Leases {
         }
     }
 
-    /// Has the guard end a service now. Returns false if it cannot.
+    /// Ends the guard's lease of a service, so that the guard kills it at once.
+    /// Returns false if the guard cannot do so.
     pub fn revoke(&self, name: &str, unit: &str, groups: Vec<PathBuf>) -> bool {
         let (leased, now) = (Leased { unit: unit.to_owned(), groups }, since_boot());
         let table = self.0.table.as_ref().filter(|it| it.is_guarded(now) && self.is_guarded(name));
@@ -119,7 +120,7 @@ impl Leases {
     pub fn set_guarded(&self, name: &str, service: &Service, groups: Vec<PathBuf>) {
         let leased = Leased { unit: service.unit.clone(), groups };
         let is_leased = self.0.table.as_ref().is_some_and(|table| table.set_groups(&leased));
-        // After a boot, a service can be active before the first renewal.
+        // Look for the guard first: after a boot, a service can be active before the first renewal of the leases.
         self.notice_guard();
         self.update_guarded(name, is_leased.then_some(service.cut_off_timeout_ms));
     }

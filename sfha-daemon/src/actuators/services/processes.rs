@@ -42,6 +42,7 @@ pub fn are_killed(group: &Path) -> bool {
     numbers(&group.join("cgroup.threads")).into_iter().all(is_killed) && below.all(|it| are_killed(&it))
 }
 
+/// Whether a `stat` line shows a thread that is exiting or has SIGKILL pending.
 /// The fields are numbered as in proc_pid_stat(5).
 fn shows_kill(stat: &str) -> bool {
     let field = |number: usize| stat.rsplit_once(") ")?.1.split(' ').nth(number - 3)?.parse::<u64>().ok();

@@ -31,7 +31,7 @@ pub async fn stop(systemd: &Systemd, kept: &Kept, name: &str, started: &Started)
     attempt(systemd, kept, name, started).await.inspect_err(|remains| note_failure(kept, name, remains))
 }
 
-/// The same, for a caller that may still have another way to end the service.
+/// Like `stop`, but records no failure, for a caller that may still have another way to end the service.
 ///
 /// # Errors
 /// What may still run.

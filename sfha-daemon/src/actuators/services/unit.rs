@@ -42,7 +42,7 @@ pub async fn start(
     let mut job = pin!(until_answered(|| async {
         // systemd may have carried out a call that it has not answered.
         if is_repeated.swap(true, Ordering::Relaxed) {
-            // A oneshot that still runs could end just before the next call.
+            // Wait for a oneshot that still runs: it could end just before the next call, which would run it again.
             while systemd.unit(unit).await?.active == "activating" && Instant::now() < deadline {
                 sleep(POLL_INTERVAL).await;
             }

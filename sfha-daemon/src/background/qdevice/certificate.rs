@@ -202,7 +202,7 @@ impl Database {
         Ok(database)
     }
 
-    /// Writes to disk what the programs have left in the folder.
+    /// Syncs to disk the files that the certificate tools have left in the folder.
     fn sync(&self) -> Result<(), Failure> {
         fs::read_dir(&self.folder)
             .and_then(|mut entries| entries.try_for_each(|entry| files::sync(&entry?.path())))

@@ -67,7 +67,7 @@ impl Api {
         Ok(Self { entries, current: AtomicUsize::new(0), authorization })
     }
 
-    /// Connects to any of the hosts.
+    /// Checks that at least one of the hosts accepts a connection.
     pub async fn reach(&self) -> Result<(), Failure> {
         let each = self.entries.iter().map(|Entry { base, https }| {
             Box::pin(async move {
