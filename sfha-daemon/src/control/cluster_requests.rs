@@ -133,7 +133,8 @@ pub async fn grow_volume(runtime: &Runtime, params: GrowParams) -> Result<(), Fa
 
 pub async fn restart_service(runtime: &Runtime, params: NameParams) -> Result<(), Failure> {
     announce_start(runtime, &params.name).await?;
-    // An operator who has corrected a mistake repeats the same command. That must never confirm a stop that has failed.
+    // An operator who has corrected a mistake repeats the restart, so a failed service without a holder is cleaned up.
+    // A service with remains is not: a restart must never confirm a stop that has failed.
     let is_down = |it: &ServiceStatus| {
         it.state == ServiceState::Failed
             && it.holder.is_none()
@@ -153,7 +154,7 @@ pub async fn start_service(runtime: &Runtime, params: NameParams) -> Result<(), 
     runtime.core.propose(Command::SetStopped { name: params.name, stopped: false }).await
 }
 
-/// Has the nodes on which an operator can edit a project examine and approve its files.
+/// Asks each node on which an operator can edit the project to check and approve its files before a start.
 pub async fn announce_start(runtime: &Runtime, name: &str) -> Result<(), Failure> {
     let (state, mut nodes) = (runtime.core.state(), runtime.status().nodes);
     let is_project = state.services.get(name).is_some_and(|it| Project::of(&it.unit).is_some());
@@ -165,7 +166,7 @@ pub async fn announce_start(runtime: &Runtime, name: &str) -> Result<(), Failure
     let answers = nodes.into_iter().map(|node| async move {
         match ask(runtime, &node.name, Question::Restart(name.to_owned())).await {
             Ok(Some::<Failure>(obstacle)) => Err(obstacle.with("node", node.name)),
-            // An older node cannot tell, nor one that is away.
+            // A node that is older or away cannot tell, and does not block the start.
             _ => Ok(()),
         }
     });

@@ -1,7 +1,7 @@
 //! `sfha mesh set-endpoint`.
 //!
-//! A router drops the packets of a node that has changed its address, so the nodes behind it have to call that node. They
-//! do so before the change is stored, because it may have cost the quorum.
+//! A router drops the packets of a node that has changed its address, so the nodes behind the router have to call that
+//! node. They call before the new endpoint is stored, because the change of address may have cost the quorum.
 
 use std::time::Duration;
 
@@ -14,10 +14,10 @@ use super::cluster_requests::{find_node, no_mesh};
 use crate::lifecycle::runtime::Runtime;
 use crate::mesh::{self, own_endpoint};
 
-/// How long a node is called while there is no quorum. The client waits longer.
+/// How long this node keeps calling the other one while there is no quorum. The client's timeout is longer.
 const CALL_TIME: Duration = Duration::from_secs(20);
 
-/// The search for a path may go back to an earlier endpoint, so the call is repeated.
+/// Time between two calls. The call is repeated because the search for a path may go back to an earlier endpoint.
 const CALL_INTERVAL: Duration = Duration::from_millis(500);
 
 pub async fn set(runtime: &Runtime, params: EndpointParams) -> Result<(), Failure> {
@@ -55,7 +55,7 @@ async fn call_and_store(runtime: &Runtime, node: NodeId, endpoint: &str) -> Resu
             Err(ErrorCode::NoQuorum | ErrorCode::Synchronising) if Instant::now() < deadline => {
                 sleep(CALL_INTERVAL).await;
             }
-            // The same command on another node has stored it.
+            // The same command on another node has already stored the endpoint.
             Err(ErrorCode::AlreadySo) => return Ok(()),
             _ => return outcome,
         }

@@ -1,4 +1,4 @@
-//! The verdict on a change of the settings, whether it comes from a command, a file or a wizard.
+//! Decides whether a change of the settings is accepted, whether it comes from a command, a file or a wizard.
 
 use futures_util::future::join_all;
 use sfha_config::Shared;
@@ -27,14 +27,14 @@ use crate::peers::port_test::PortTest;
 #[derive(Default)]
 pub struct Examined {
     pub changes: Vec<Change>,
-    /// One for each volume that imports folders.
+    /// One plan for each volume that imports folders.
     pub volumes: Vec<VolumePlan>,
-    /// The replicated services that it removes.
+    /// The replicated services that the command removes.
     removed: Vec<String>,
 }
 
 impl Examined {
-    /// Call it before the command is proposed.
+    /// Records the primary of each replicated service that the command removes. Called before the command is proposed.
     pub async fn remember_primaries(&self, runtime: &Runtime) -> Result<(), Failure> {
         for service in self.removed.iter().cloned() {
             if runtime.core.inspect(|core, _| core.all_nodes_have(Feature::LastPrimaries)).await? {
@@ -43,7 +43,7 @@ impl Examined {
                     .propose(Command::Copies { service, command: CopyCommand::RememberPrimary })
                     .await
                 {
-                    // Another operator has removed it meanwhile.
+                    // Another operator has removed the service meanwhile.
                     Err(failure) if failure.code == ErrorCode::InvalidParameter => {}
                     outcome => outcome?,
                 }
@@ -57,8 +57,8 @@ impl Examined {
     }
 }
 
-/// Asks the core, the OCF agents, Docker, the databases, the disks and the network. It changes nothing.
-/// A caller that already has the `survey` of its one new volume passes it.
+/// Checks a command with the core, the OCF agents, Docker, the databases, the disks and the network, and changes
+/// nothing. If the command adds one volume that the caller has already surveyed, the caller passes that `survey`.
 pub async fn examine(
     runtime: &Runtime,
     now: &ClusterState,
@@ -83,7 +83,7 @@ pub async fn examine(
     let mut volumes = Vec::new();
     for (name, service) in &next.services {
         if now.services.values().all(|it| it.unit != service.unit) {
-            // With `service add`, the operator has been told, and has agreed.
+            // With `service add`, the operator has been warned if another node has newer data, and has agreed.
             if !matches!(command, Command::AddService { .. }) {
                 check_source(runtime, &next, name)?;
             }
@@ -101,7 +101,8 @@ pub async fn submit(runtime: &Runtime, command: Command) -> Result<(), Failure> 
     runtime.core.propose(command).await
 }
 
-/// The node that has the newest data of a removed service. Only the history knows if it was removed beside an older node.
+/// The node that has the newest data of a removed service. If the cluster had a node of an older release at the
+/// removal, the state has no record, and the history is asked instead.
 pub fn last_primary(runtime: &Runtime, name: &str) -> Option<String> {
     let state = runtime.core.state();
     state.last_primaries.get(name).map(|node| state.node_name(*node)).or_else(|| last_holder(runtime, name))
@@ -142,7 +143,7 @@ pub fn not_replicable(unit: &str, problem: &DriverProblem) -> Failure {
 
 /// Refuses to change a VIP so that no online node could serve it: a typo would take it down.
 async fn check_address(runtime: &Runtime, now: &ClusterState, old: &Vip, new: &Vip) -> Result<(), Failure> {
-    // A file may swap the addresses of two VIPs.
+    // An address that any VIP has already is not new: a file may swap the addresses of two VIPs.
     let ip = new.address.addr();
     let is_new = now.vips.values().all(|it| it.address.addr() != ip);
     if new.via != Via::Lan || !is_new && new.interface == old.interface {

@@ -1,4 +1,5 @@
-//! `service.add`: this node supplies the defaults. The rest is as for any other change of the settings.
+//! `service.add`:
+//! this node supplies the defaults, and the command is then examined like any other change of the settings.
 
 use sfha_config::settings;
 use sfha_core::config::replicas::{Driver, Replicas};
@@ -27,7 +28,7 @@ pub async fn check(runtime: &Runtime, params: ServiceAddParams) -> Result<Servic
     Ok(plan(runtime, &runtime.core.state(), params).await?.1)
 }
 
-/// The command that adds a service to that state, and what an operator should know before.
+/// Returns the command that adds a service to `state`, and what an operator should know before it is applied.
 pub async fn plan(
     runtime: &Runtime,
     state: &ClusterState,
@@ -54,7 +55,7 @@ pub async fn plan(
         found.last_holder = last_primary(runtime, name).filter(|it| *it != here.name);
     }
     let mut command = settings::add_service(name, service, monitor, params.settings)?;
-    // The survey for the size can take minutes, so the core gets the first word.
+    // Let the core refuse the command first, because the survey for the size can take minutes.
     state.after(&command)?;
     let mut survey = None;
     if let Command::AddService { service, .. } = &mut command
@@ -161,7 +162,7 @@ mod tests {
             (json!({"unit": "postgresql:15/main"}), "needs-consent"),
             (json!({"unit": "nginx", "async": ["node3"]}), "async-unit"),
             (json!({"unit": "a b"}), "unit"),
-            // config.yml would be invalid with these.
+            // These values would make config.yml invalid.
             (json!({"unit": "nginx", "restarts": 1_000_000}), "range"),
             (json!({"unit": "nginx", "start_timeout_ms": 1}), "range"),
         ] {

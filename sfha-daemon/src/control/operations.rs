@@ -1,4 +1,4 @@
-//! Requests that begin an operation. Whatever can refuse it does so here, before anything stops.
+//! Requests that begin an operation. Every check that can refuse the operation runs here, before anything stops.
 
 mod book;
 mod runner;
@@ -41,7 +41,8 @@ pub(super) async fn drill(runtime: &Runtime, params: DrillParams) -> Result<Dril
     let task = operation::plan_drill(&state, &status, &params.names)?;
     let mut report = DrillReport { trials: task.trials.clone(), ..DrillReport::default() };
     if !params.dry_run {
-        // Only the state outlasts a power cut, so an older node refuses a drill.
+        // A drill must be recorded in the state, which alone outlasts a power cut.
+        // It is therefore refused while a node runs an older release.
         let change = operation::begin(
             &state,
             DRILL,
@@ -64,7 +65,7 @@ pub(super) async fn add(
             (service.name.clone(), new_service::plan(runtime, &runtime.core.state(), service).await?);
         return begin(runtime, &name, (Task::Add(addition(None, command).await), None)).await;
     };
-    // The VIP would not start.
+    // In maintenance, the new VIP would not start.
     if runtime.core.state().maintenance {
         return Err(ErrorCode::Maintenance.into());
     }
@@ -76,7 +77,7 @@ pub(super) async fn add(
     service.settings.with.get_or_insert_default().push(vip.name.clone());
     let (command, _) = new_service::plan(runtime, &with_vip()?, service).await?;
     let task = Task::Add(addition(Some(vip.name.clone()), command).await);
-    // The settings may have changed during a long survey.
+    // Read the settings again: they may have changed during a long survey.
     let (revision, mut configured) = (runtime.core.state().revision, Box::new(with_vip()?.configured()));
     set_vip(&mut configured, &vip.name, &settings)?;
     begin(runtime, &name, (task, Some(Command::Configure { revision, configured }))).await
@@ -99,7 +100,7 @@ pub(super) async fn addition(vip: Option<String>, command: Command) -> Addition 
 pub(super) async fn remove(runtime: &Runtime, params: NameParams) -> Result<Begun, Failure> {
     let (state, status, name) = (runtime.core.state(), runtime.status(), &params.name);
     let runs = status.services.iter().any(|it| it.name == *name && it.holder.is_some());
-    // A removal ends any other operation.
+    // A removal ends any other operation on the service.
     match status.operations.iter().find(|it| it.name == *name && it.id.is_some() && !it.has_ended()) {
         Some(running) if running.kind == OperationKind::Remove => return Ok(Begun { id: running.id }),
         None if runs && state.files_of(name).volume.is_some() => {}
@@ -118,7 +119,7 @@ pub(super) async fn remove_at_once(runtime: &Runtime, params: NameParams) -> Res
     examine::submit(runtime, Command::RemoveService { name: params.name }).await
 }
 
-/// It also cancels a removal.
+/// Starts a service, or cancels its removal if one is under way.
 pub(super) async fn start_service(runtime: &Runtime, params: NameParams) -> Result<(), Failure> {
     if cancel(runtime, &params.name, |task| matches!(task, Task::Remove(_))).await? {
         return Ok(());
@@ -126,7 +127,7 @@ pub(super) async fn start_service(runtime: &Runtime, params: NameParams) -> Resu
     cluster_requests::start_service(runtime, params).await
 }
 
-/// Returns whether such an operation was under way.
+/// Cancels the running operation on a service if `is_meant` accepts its task. Returns whether there was one.
 async fn cancel(runtime: &Runtime, name: &str, is_meant: fn(&Task) -> bool) -> Result<bool, Failure> {
     for book in [Book::State, Book::Memory] {
         while let Some(running) =
@@ -136,7 +137,7 @@ async fn cancel(runtime: &Runtime, name: &str, is_meant: fn(&Task) -> bool) -> R
                 .write(runtime, Box::new(operation::cancel(&runtime.core.state(), name, &running)))
                 .await
             {
-                // It has recorded its progress meanwhile.
+                // The operation has recorded progress meanwhile, so read it again and retry.
                 Err(failure) if failure.code == ErrorCode::ConfigChanged => {}
                 outcome => return outcome.map(|()| true),
             }

@@ -1,4 +1,4 @@
-//! Has the nodes copy the files that a command would, while the applications still run.
+//! Has the nodes copy files into or out of volumes ahead of a command, while the applications still run.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -19,7 +19,8 @@ use crate::lifecycle::runtime::Runtime;
 const INTERVAL: Duration = Duration::from_millis(300);
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The source of each new volume, and the present nodes of each removed one that is in use.
+/// Lists the precopies that the change to `next` needs: one on the source of each new volume, and one on each reachable
+/// node of each removed volume that is in use.
 fn requests(
     runtime: &Runtime,
     next: &ClusterState,
@@ -39,7 +40,7 @@ fn requests(
     all
 }
 
-/// Starts the precopies that do not run, and returns how far they are.
+/// Starts the precopies that are not running yet. Returns the nodes that still copy, and the progress of the slowest.
 pub async fn poll(
     runtime: &Runtime,
     next: &ClusterState,
@@ -57,7 +58,7 @@ pub async fn poll(
         {
             Some(Precopied::Partly(transfer)) => Ok(Some((node, transfer))),
             Some(Precopied::Failed(problem)) => Err(failed(runtime, node, &problem)),
-            // Its process has ended, and the next one begins again.
+            // The volume's process has ended without an answer, and its successor begins the precopy again.
             None if !is_old => Ok(Some((node, Transfer::default()))),
             Some(Precopied::Ready) | None => Ok(None),
         }
@@ -70,7 +71,8 @@ pub async fn poll(
     Ok(Precopy { nodes, transfer })
 }
 
-/// For a file, which may add and remove several services at once. If it is interrupted, nothing has changed.
+/// Waits until all precopies for a command are done. Called for a config file, which may add and remove several
+/// services at once. If the wait is interrupted, nothing has changed.
 pub async fn complete(runtime: &Runtime, state: &ClusterState, command: &Command) -> Result<(), Failure> {
     let Ok(next) = state.after(command) else { return Ok(()) };
     while runtime.core.state().revision == state.revision
@@ -79,7 +81,7 @@ pub async fn complete(runtime: &Runtime, state: &ClusterState, command: &Command
     Ok(())
 }
 
-/// A node that does not get this deletes its precopy later.
+/// Tells the nodes to delete their precopies of a service. A node that misses the request deletes its precopy later.
 pub async fn give_up(runtime: &Runtime, name: &str, precopy: &Precopy) {
     let (state, mut nodes) = (runtime.core.state(), runtime.status().nodes);
     nodes.retain(|it| {

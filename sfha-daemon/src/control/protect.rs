@@ -1,5 +1,5 @@
-//! `operation.protect`: plans a service for each project of this node and for each folder that they share, as `service.add`
-//! would, and queues their additions.
+//! `operation.protect`: plans a service for each project of this node and for each folder that they share, as
+//! `service.add` would, and queues their additions.
 
 mod address;
 mod projects;
@@ -52,7 +52,8 @@ pub async fn run(runtime: &Runtime, params: ProtectParams) -> Result<ProtectPlan
     Ok(planner.plan)
 }
 
-/// A project that is added stops, and only this node has the files to start it again.
+/// Refuses if this node could not start a service, or if an addition is under way. A project stops when it is added,
+/// and only this node has the files to start it again.
 fn check_node(runtime: &Runtime, state: &ClusterState) -> Result<(), Failure> {
     if state.maintenance {
         return Err(ErrorCode::Maintenance.into());
@@ -66,7 +67,7 @@ fn check_node(runtime: &Runtime, state: &ClusterState) -> Result<(), Failure> {
     }
 }
 
-/// A name that no resource and no check has, after the last part of a path.
+/// Derives a name from the last part of a path, such that no resource and no health check has that name.
 fn free_name(state: &ClusterState, path: &str) -> String {
     let taken = BTreeSet::from_iter(
         state.services.keys().chain(state.vips.keys()).chain(state.checks.keys()).cloned(),
@@ -77,9 +78,9 @@ fn free_name(state: &ClusterState, path: &str) -> String {
 struct Planner<'a> {
     runtime: &'a Runtime,
     params: &'a ProtectParams,
-    /// The state after the commands.
+    /// The state as it will be after the `commands`.
     next: ClusterState,
-    /// One for each service of the plan.
+    /// One command for each service of the plan.
     commands: Vec<Command>,
     plan: ProtectPlan,
 }
@@ -189,7 +190,7 @@ impl Planner<'_> {
         }));
     }
 
-    /// Each volume fits alone, but they all lie on one disk.
+    /// Checks that each node has room for all new volumes together. Each one fits alone, but they all lie on one disk.
     async fn check_room(&mut self) -> Result<(), Failure> {
         let name = &self.plan.services[0].name;
         let nodes = Vec::from_iter(self.next.data_nodes(name));
@@ -211,7 +212,7 @@ impl Planner<'_> {
         })
     }
 
-    /// `first` adds the new VIP.
+    /// Queues the additions, one after the other. `first` is the command that adds the new VIP, if there is one.
     async fn begin(&mut self, mut first: Option<Command>) -> Result<(), Failure> {
         let vip = self.plan.vip.as_ref().filter(|it| it.new).map(|it| it.name.clone());
         let (mut tasks, mut before) = (Vec::new(), None);
@@ -223,7 +224,7 @@ impl Planner<'_> {
             ));
         }
         let (state, by) = (self.runtime.core.state(), self.runtime.core.author());
-        // The survey may have taken minutes.
+        // Check again, because the survey may have taken minutes.
         check_node(self.runtime, &state)?;
         let begin = |(name, task): (&String, _)| {
             operation::begin(&state, name, state.operations.get(name), by.clone(), (task, first.take()))

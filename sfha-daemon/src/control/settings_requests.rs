@@ -21,7 +21,7 @@ use crate::lifecycle::runtime::Runtime;
 /// How long a change is tried while other changes come first, or the members synchronise.
 const DEADLINE: Duration = Duration::from_secs(15);
 
-/// How often a file is tried if the state changes meanwhile.
+/// How many attempts are made to apply a file while the state keeps changing.
 const MAX_FILE_ATTEMPTS: usize = 5;
 
 pub fn read(runtime: &Runtime) -> Settings {
@@ -50,7 +50,7 @@ pub async fn reload(runtime: &Runtime, dry_run: bool) -> Result<Reloaded, Failur
     send_file(runtime, dry_run, None).await
 }
 
-/// Sends what `config.yml`, or that `other` file, would change. If another change comes first, the file is read again.
+/// Applies what `config.yml`, or the `other` file, would change. If another change comes first, the file is read again.
 async fn send_file(
     runtime: &Runtime,
     dry_run: bool,
@@ -131,7 +131,7 @@ async fn change(
         edit(&mut configured)?;
         let command = Command::Configure { revision: state.revision, configured };
         let examined = examine(runtime, &state, &command, None).await?;
-        // From here: the survey of a large folder takes longer than that.
+        // The deadline only begins here, because the survey of a large folder takes longer than `DEADLINE`.
         let until = *until.get_or_insert_with(|| Instant::now() + DEADLINE);
         let changed = !examined.changes.is_empty();
         if changed && !dry_run {

@@ -35,7 +35,8 @@ const FLUSH_MS: u64 = 10_000;
 
 const REPORT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The volume of a new service, with the `folders` of its Compose project and those that are named.
+/// Builds the volume settings of a new service from the `folders` of its Compose project and the
+/// folders that were `asked` for.
 pub async fn new_volume(source: &Node, folders: Vec<String>, asked: &Replicate) -> Result<Replicas, Failure> {
     let mut replicas = Replicas { source: Some(source.name.clone()), ..Replicas::new(Driver::Volume) };
     let volume = &mut replicas.volume;
@@ -50,7 +51,7 @@ pub async fn new_volume(source: &Node, folders: Vec<String>, asked: &Replicate) 
     Ok(Replicas { max_lag_ms: asked.max_lag_ms.unwrap_or(replicas.max_lag_ms), ..replicas })
 }
 
-/// Gives a new volume the default size for the files of this node.
+/// Gives a new volume the default size for the files on this node, and returns the survey of these files.
 pub async fn choose_size(runtime: &Runtime, name: &str, service: &mut Service) -> Result<Survey, Failure> {
     let own = survey(runtime, runtime.node.me, name, &service.unit, origins(service).await).await?;
     if let Some(replicas) = &mut service.replicas {
@@ -62,7 +63,8 @@ pub async fn choose_size(runtime: &Runtime, name: &str, service: &mut Service) -
     Ok(own)
 }
 
-/// Where this node has the files of each folder so far. Those of an anonymous volume are elsewhere.
+/// For each replicated folder, the path at which this node has its files before the import.
+/// The two differ for an anonymous Docker volume.
 async fn origins(service: &Service) -> Vec<String> {
     let origins = volume::origins(service).await.unwrap_or_default();
     service.replicated_folders().iter().map(|it| origins.get(it).unwrap_or(it).clone()).collect()
@@ -95,7 +97,8 @@ pub async fn new_folders(
     Ok(folders)
 }
 
-/// Checks the new folders, the new size and the new nodes of a volume, which may itself be new. Returns the plan of its import.
+/// Checks the new folders, the new size and the new nodes of a volume, which may itself be new. Returns the plan of the
+/// import, if folders are added.
 pub async fn check_change(
     runtime: &Runtime,
     name: &str,
@@ -120,7 +123,7 @@ pub async fn check_change(
         }
         None => survey(runtime, source, name, unit, added.clone()).await?,
     };
-    // Docker creates the folders of a project that has never run.
+    // A new project may lack folders: Docker only creates them at its first run.
     if let Some(folder) = own.absent.first().filter(|_| old.is_some() || Project::of(unit).is_none()) {
         return Err(match source == runtime.node.me {
             true => invalid("folders", folder, "volume-folder"),
@@ -169,7 +172,8 @@ struct NewFolders<'a> {
 }
 
 impl NewFolders<'_> {
-    /// A node keeps its volumes when it leaves a cluster. A new service may resume from one, but not from a part of it.
+    /// Refuses folders that conflict with a volume left over on the source. A node keeps its volumes when it leaves a
+    /// cluster, and a new service may resume from such a volume, but not from a part of it.
     fn check_source(&self, runtime: &Runtime, name: &str) -> Result<(), Failure> {
         let state = runtime.core.state();
         let resumes = self.own.has_image && !state.services.contains_key(name);
@@ -187,7 +191,7 @@ impl NewFolders<'_> {
             .get(self.own.contents.iter().position(|it| matches!(it, Content::Absent | Content::Empty))?)
     }
 
-    /// A folder in which the source has nothing, and another node has files.
+    /// Finds a folder in which the source has nothing, while the node of the `other` survey has files.
     fn only_in(&self, other: &Survey) -> Option<&String> {
         let mut both = self.own.contents.iter().zip(&other.contents);
         self.paths.get(both.position(|it| {
@@ -196,7 +200,7 @@ impl NewFolders<'_> {
     }
 }
 
-/// The size that a volume will have once it has its new folders.
+/// Returns the size that a volume will have with its new folders. Fails if its size is fixed and too small.
 fn fitting_size(volume: &Volume, used_bytes: u64, new_bytes: u64) -> Result<Size, Failure> {
     match volume.size {
         size if volume.auto_grow => Ok(size.max(Size::with_margin(used_bytes + new_bytes))),
@@ -254,7 +258,7 @@ pub async fn restore_on(
     change(runtime, node, name, Request::Restore { snapshot }).await
 }
 
-/// Has the primary keep a snapshot for a restore, and returns that node.
+/// Has the primary keep a snapshot for a restore, and returns the primary's node.
 pub async fn pin(runtime: &Runtime, params: &SnapshotParams) -> Result<NodeId, Failure> {
     let (service, primary) = (find(runtime, &params.name)?, primary(runtime, &params.name)?);
     let has_it = |copy: &&CopyStatus| {
@@ -307,7 +311,8 @@ pub async fn forget(runtime: &Runtime, params: SnapshotParams) -> Result<(), Fai
     Ok(())
 }
 
-/// Refuses to choose a node that lacks a folder which it would import. It would take that folder as soon as a restore has begun.
+/// Refuses to make a node the primary if it has no copy and lacks a folder that it would import. The node would
+/// otherwise import that folder as soon as a backup begins to be unpacked there.
 pub async fn check_restored(runtime: &Runtime, params: &CopyParams) -> Result<(), Failure> {
     let node = find_node(runtime, &params.node)?;
     let state = runtime.core.state();
@@ -331,7 +336,8 @@ pub async fn check_restored(runtime: &Runtime, params: &CopyParams) -> Result<()
     missing.map_or(Ok(()), |folder| Err(failed(runtime, node, &DriverProblem::NoFolder.about(folder))))
 }
 
-/// What that node has reported of its copy. A daemon that has just started needs a moment for its first report.
+/// Waits for the node in `params` to report its copy.
+/// A daemon that has just started needs a moment for its first report.
 async fn reported_copy(runtime: &Runtime, params: &CopyParams) -> Option<(ServiceStatus, CopyStatus)> {
     let is_reported = |it: &&CopyStatus| it.node == params.node && it.state != CopyState::Unknown;
     let reported = async {
@@ -383,13 +389,13 @@ fn has_kept(copy: &CopyStatus, name: &str) -> bool {
     copy.kept.iter().flatten().any(|path| path.rsplit('/').next() == Some(name))
 }
 
-/// Whether each of these nodes has room for that many bytes of new volumes. `name` is that of one of them.
+/// Checks that each of the `nodes` has room for `bytes` of new volumes. `name` is the service of one of these volumes.
 pub async fn check_room(runtime: &Runtime, name: &str, nodes: &[NodeId], bytes: u64) -> Result<(), Failure> {
     check_nodes(runtime, name, nodes, None, Size(bytes)).await.map(drop)
 }
 
 /// A node that is away shows its problems in the status when it returns. The core refuses an older one.
-/// Returns what else uses the new folders.
+/// Returns the other containers and programs that use the new folders.
 async fn check_nodes(
     runtime: &Runtime,
     name: &str,
@@ -453,7 +459,8 @@ async fn ask<T: DeserializeOwned>(
         .ok_or_else(|| failed(runtime, node, &DriverProblem::Killed))
 }
 
-/// `None` if the unit hangs up, as an older one does at a request that it does not know.
+/// Sends a request to the volume's unit on a node. Returns `None` if the unit hangs up, as that of an older release
+/// does on a request that it does not know.
 pub(super) async fn ask_if_known<T: DeserializeOwned>(
     runtime: &Runtime,
     node: NodeId,

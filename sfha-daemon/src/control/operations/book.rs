@@ -9,9 +9,10 @@ use crate::lifecycle::runtime::Runtime;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Book {
-    /// The coordinator runs the operation, whichever node that is.
+    /// In the shared state. The coordinator runs the operation, whichever node that is.
     State,
-    /// A node may run an older version. The operation outlives its client, but not this daemon.
+    /// In this daemon's memory, because a node may run an older release.
+    /// The operation outlives its client, but not this daemon.
     Memory,
 }
 

@@ -20,13 +20,13 @@ use crate::control::{cluster_requests, precopy, volume_requests};
 use crate::engine::author;
 use crate::lifecycle::runtime::Runtime;
 
-/// Time between two looks at an operation that waits.
+/// Time between two checks of an operation that is waiting.
 const INTERVAL: Duration = Duration::from_millis(100);
 
-/// The same for one that has ended, and the pause after an order has failed.
+/// Time between two checks of an operation that has ended, and the pause after an order has failed.
 const SLOW_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Follows the mode of the daemon.
+/// Runs the operations whenever the daemon is in the mode `Running`, and starts over when the mode changes.
 pub async fn keep(daemon: Arc<Daemon>) {
     let mut modes = daemon.watch_mode();
     loop {
@@ -44,7 +44,7 @@ pub async fn keep(daemon: Arc<Daemon>) {
     }
 }
 
-/// Returns when the event loop has ended.
+/// Runs each operation of both books, until the event loop has ended.
 async fn run_all(runtime: &Runtime) {
     let (mut states, mut unrecorded) = (runtime.core.watch_state(), runtime.unrecorded.subscribe());
     let (mut known, mut running) = (BTreeSet::new(), FuturesUnordered::new());
@@ -65,14 +65,14 @@ async fn run_all(runtime: &Runtime) {
     }
 }
 
-/// Returns when the operation is forgotten, and fails when the event loop has ended.
+/// Carries out the orders of one operation until its record is gone. Fails when the event loop has ended.
 async fn run(runtime: &Runtime, book: Book, name: &str) -> Result<(), Failure> {
     let mut runner = Runner::default();
     while let Some(operation) = book.read(runtime).remove(name) {
         let pause = if operation.end.is_none() { INTERVAL } else { SLOW_INTERVAL };
         let (operator, service) = (operation.by.clone().map(Into::into), name.to_owned());
         let decide = move |core: &sfha_core::Cluster, now| {
-            // The published state may be a turn behind the core's.
+            // Compare with the core's own record: the published state may be a turn behind.
             let is_own = book == Book::Memory
                 || (is_run_by(core, &operation) && core.state().operations.get(&service) == Some(&operation));
             if is_own {
@@ -129,7 +129,7 @@ async fn carry_out(
         Order::Move { names, to } => {
             let (names, to) = (BTreeSet::from_iter(names), Some(cluster_requests::find_node(runtime, &to)?));
             volume_requests::flush(runtime, None, to, &names).await;
-            // A refusal comes at once.
+            // Wait only for a refusal, which comes at once, and not for the end of the move.
             tokio::time::timeout(INTERVAL, runtime.core.move_resources(None, to, names))
                 .await
                 .map_or(Ok(()), |it| it.map(drop))
@@ -145,10 +145,10 @@ async fn carry_out(
 }
 
 async fn restore(runtime: &Runtime, node: NodeId, name: &str, snapshot: String) -> Result<(), Failure> {
-    // Only this node will have the restored files, so its failures must not rule it out.
+    // Clear the service's failures: only `node` will have the restored files, so it must not be ruled out.
     runtime.core.clean_up(name.to_owned()).await?;
     volume_requests::restore_on(runtime, node, name, snapshot).await?;
-    // The files are already replaced, so the restore goes on.
+    // The files are already replaced, so the restore goes on even if this check fails.
     if let Err(failure) = cluster_requests::announce_start(runtime, name).await {
         warn!(service = name, %failure, "the restored project would be refused at an operator's start");
     }

@@ -15,7 +15,7 @@ use crate::lifecycle::runtime::Runtime;
 
 const NEW_NAME: &str = "server";
 
-/// Returns the VIP, and the command that adds it if it is new. `free` is an address for which no host answers.
+/// Returns the VIP, and the command that adds it if it is new. `free` is an address at which no host answers.
 pub fn choose(
     runtime: &Runtime,
     state: &ClusterState,
@@ -40,7 +40,7 @@ pub fn choose(
     let asked =
         VipAddParams { name: name.clone(), address: address.clone(), interface: None, only: Vec::new() };
     let mut configured = Box::new(state.after(&cluster_requests::add_vip(runtime, asked)?)?.configured());
-    // It has to work on this node before any project stops.
+    // Prefer this node: the VIP has to work here before any project stops.
     configured.vips.entry(name.clone()).and_modify(|it| it.prefer.push(state.node_name(runtime.node.me)));
     Ok((
         PlannedVip { name, address, new: true },
@@ -48,7 +48,8 @@ pub fn choose(
     ))
 }
 
-/// The VIP of the projects that this node holds already, or else the cluster's only VIP if no service goes with it.
+/// Returns the VIP of the projects that this node already holds, or else the cluster's only VIP if no
+/// service is tied to it.
 fn usual(runtime: &Runtime, state: &ClusterState) -> Option<String> {
     let (order, status) = (Constraints::of(state), runtime.status());
     let here = status
@@ -60,7 +61,8 @@ fn usual(runtime: &Runtime, state: &ClusterState) -> Option<String> {
     of_projects.or(alone).cloned()
 }
 
-/// Refuses projects that would draw running services to this node, or wait for one that does not run.
+/// Refuses the plan if the new projects would draw running services to this node, or wait for a service
+/// that does not run.
 pub fn check_group(runtime: &Runtime, next: &ClusterState, vip: &str) -> Result<(), Failure> {
     let (order, status) = (Constraints::of(next), runtime.status());
     let is_new = |name: &String| status.services.iter().all(|it| it.name != *name);

@@ -20,21 +20,22 @@ const WEB_PORTS: [u16; 2] = [80, 443];
 pub struct Chosen {
     pub folder: String,
     pub data: Data,
-    /// The names of those that run.
+    /// The names of the project's running containers.
     pub containers: Vec<String>,
     pub devices: Vec<(LeftKind, String)>,
-    /// It serves the web ports of the node, so that no client reaches the others without it.
+    /// The project serves the web ports of the node, so clients reach the other projects only through it.
     pub is_entrance: bool,
 }
 
-/// The projects that are no services yet. A proxy comes last, because it may only look its applications up when it starts.
+/// Chooses the projects to protect among those that are not services yet. A proxy comes after its applications, because
+/// it may only look them up when it starts.
 pub async fn choose(
     state: &ClusterState,
     candidates: &[Candidate],
     params: &ProtectParams,
     plan: &mut ProtectPlan,
 ) -> Result<Vec<Chosen>, Failure> {
-    // The candidates lack the projects if Docker is slow.
+    // Ask Docker directly: `candidates` lacks the projects if Docker was slow.
     let silent = |_| invalid("node", &plan.node, "project-docker");
     let mut containers = docker::containers_of_all_projects().await.map_err(silent)?;
     let others = docker::containers_without_project().await.map_err(silent)?;
@@ -56,7 +57,8 @@ pub async fn choose(
             outcome => chosen.push(outcome?),
         }
     }
-    // A project can only be tied to the owner of a container once that is a service.
+    // A project that joins another project's container comes last:
+    // it can only be tied to that project once the latter is a service.
     chosen.sort_by_key(|it| (!it.data.joined.is_empty(), it.is_entrance));
 
     let units = candidates.iter().filter(|it| it.running && !it.unit.starts_with(compose::PREFIX));
