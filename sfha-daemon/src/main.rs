@@ -192,7 +192,7 @@ fn show(outcome: anyhow::Result<String>) -> ExitCode {
     }
 }
 
-/// The console has the sentences, in the operator's language.
+/// Has `sfha` explain why no snapshot can be shown: only that program has the sentences, in the operator's language.
 fn explain_no_snapshot(problem: DriverProblem) {
     let mut console = std::process::Command::new(sfha_proto::program_path("sfha"));
     if let Err(error) = console.args(["describe", &format!("--no-snapshot={problem}")]).status() {

@@ -172,7 +172,7 @@ impl MeshHandle {
         self.view.clone()
     }
 
-    /// Sends to that endpoint from now on, unless the peer with this key answers where it is.
+    /// Points the peer with this key at `endpoint`, unless the peer already answers at its present endpoint.
     ///
     /// # Errors
     /// `internal`.

@@ -61,7 +61,7 @@ const MAX_BUSY_TIME: Duration = Duration::from_millis(10);
 /// Most VIPs of one turn that are handed over by a datagram each. For more, the group's one message is faster.
 const MAX_HANDOVERS: usize = 4;
 
-/// A daemon takes no part in the survey while more datagrams than this wait for it, for each node.
+/// A daemon stops taking part in the survey while it has more unread datagrams than this number per node.
 const MAX_UNREAD_SURVEYS: usize = 2;
 
 /// What one turn sends to other nodes.
@@ -217,7 +217,7 @@ impl EventLoop {
                     self.catch_up();
                     None
                 }
-                // At most every other turn: these datagrams could take all the time of a starved daemon.
+                // Survey datagrams get at most every other turn: they could take all the time of a starved daemon.
                 Some(datagram) = self.surveys.recv(), if !was_survey => Some(Event::Surveyed { datagram }),
                 Some(event) = self.corosync_events.recv(|event| translate(event, self.core.me(), &mut self.unparsable)) => Some(event),
                 Some(event) = self.events.recv(Some) => {
@@ -462,7 +462,8 @@ impl EventLoop {
         }
     }
 
-    /// Other nodes would take this daemon's delay for that of their paths.
+    /// Whether this daemon is too slow to take part in the survey.
+    /// Other nodes would mistake its delay for that of their paths.
     fn is_behind(&self) -> bool {
         self.overload.is_late(self.now())
             || self.surveys.len() > MAX_UNREAD_SURVEYS * self.core.state().nodes.len()

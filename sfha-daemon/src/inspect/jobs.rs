@@ -15,7 +15,7 @@ const CRON_FOLDERS: [&str; 7] = [
     "/etc/cron.monthly",
 ];
 
-/// Those of packages are left out: each node has its own.
+/// Lists this node's cron jobs and timers. Jobs that come from packages are left out, because each node has its own.
 pub fn find() -> Vec<LeftBehind> {
     let packages = text("/var/lib/dpkg/status");
     let own =

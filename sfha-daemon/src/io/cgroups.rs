@@ -30,7 +30,7 @@ pub fn cpu_ms(group: &str) -> Option<u64> {
     Some(counter(group, "cpu.stat", "usage_usec ")? / 1000)
 }
 
-/// `None` if the kernel does not count the memory of that group.
+/// The memory that a control group uses, without inactive file cache; `None` if the kernel does not count it.
 pub fn memory_bytes(group: &str) -> Option<u64> {
     Some(counter(group, "memory.current", "")?.saturating_sub(counter(
         group,

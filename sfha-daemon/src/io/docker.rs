@@ -276,7 +276,7 @@ impl Info {
         self.driver_status.to_string().contains("io.containerd.snapshotter")
     }
 
-    /// The folders that an image may take room in. `data-root` does not move the store of containerd.
+    /// The folders in which Docker may store an image. `data-root` does not move the image store of containerd.
     pub fn image_folders(&self) -> Vec<String> {
         let of_containerd = || {
             let config = std::fs::read_to_string("/etc/containerd/config.toml").unwrap_or_default();
@@ -368,7 +368,7 @@ async fn get<T: DeserializeOwned>(path: &str) -> io::Result<Option<T>> {
     call(Method::GET, path, "", ANSWER_TIMEOUT).await?.map(parse).transpose()
 }
 
-/// The body of the answer; `None` if there is no such object.
+/// Sends a request to Docker, and returns the body of the answer; `None` if there is no such object.
 async fn call(method: Method, path: &str, body: &str, limit: Duration) -> io::Result<Option<String>> {
     let request = request(method, path)?.header(CONTENT_TYPE, "application/json").body(body.to_owned());
     let exchange = async {

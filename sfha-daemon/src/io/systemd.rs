@@ -359,8 +359,8 @@ impl Systemd {
         self.call("inspect", unit, read).await
     }
 
-    /// Disables a unit at boot. Succeeds if it is not installed. Returns whether a link was removed, which systemd does
-    /// not sync.
+    /// Disables a unit at boot. Succeeds if the unit is not installed. Returns whether a link was removed; systemd does
+    /// not sync that removal to disk.
     pub async fn disable(&self, unit: &str) -> Result<bool, SystemdError> {
         let bus = |source| SystemdError::Bus { action: "disable", unit: unit.to_owned(), source };
         let manager = self.manager().await.map_err(bus)?;
@@ -415,7 +415,7 @@ impl Systemd {
         self.call("inspect", unit, read).await
     }
 
-    /// Whether a oneshot has started after that monotonic time, and has ended well.
+    /// Whether a oneshot unit has started since the monotonic `time`, and has ended successfully.
     ///
     /// # Errors
     /// systemd does not answer.

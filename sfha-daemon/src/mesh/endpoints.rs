@@ -45,7 +45,7 @@ pub struct Endpoints {
     paths: Paths,
     inner: Arc<Mutex<Inner>>,
     changed: Arc<Notify>,
-    /// Keeps an older write of the file from ending after a newer one.
+    /// Held while the file is written, so that an older write cannot finish after a newer one.
     saving: Arc<tokio::sync::Mutex<()>>,
 }
 
@@ -131,7 +131,7 @@ impl Endpoints {
         };
         let good = node.and_then(|node| inner.good.get(&node)).copied();
         found.extend(good.filter(|good| !found.contains(good)));
-        // A neighbour must be found after a boot without the Internet.
+        // A private endpoint that has worked comes first: a neighbour must be found after a boot without the Internet.
         found.sort_by_key(|it| Some(*it) != good || !is_private(it.ip()));
         found
     }
@@ -186,7 +186,7 @@ impl Endpoints {
         let mut inner = self.lock();
         inner.good.retain(|node, _| members.contains(node));
         inner.good.extend(good);
-        // Without its saved endpoint, a boot would look for a new neighbour through the router.
+        // A new node is saved at once. Without its endpoint, a boot would look for a new neighbour through the router.
         let has_new_node = inner.good.keys().any(|node| !inner.saved.contains_key(node));
         let due = has_new_node || inner.saved_at.is_none_or(|at| at.elapsed() >= SAVE_INTERVAL);
         if inner.good == inner.saved || !due {
@@ -204,7 +204,7 @@ impl Endpoints {
     }
 }
 
-/// Writes the endpoints that work.
+/// Saves the endpoints that work to their file.
 ///
 /// # Errors
 /// `file-write`.

@@ -1,4 +1,4 @@
-//! Finds this node's addresses that outlast its line to the Internet.
+//! Finds the addresses that this node keeps when its line to the Internet fails.
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use crate::io::netlink::Netlink;
 
 const INTERVAL: Duration = Duration::from_secs(15);
 
-/// Keeps them up to date until the result is dropped. `port` is WireGuard's.
+/// Keeps this node's LAN addresses up to date until the returned receiver is dropped. `port` is WireGuard's port.
 pub(super) fn follow(netlink: Netlink, port: u16) -> watch::Receiver<OwnLan> {
     let (sender, receiver) = watch::channel(OwnLan::default());
     tokio::spawn(async move {
@@ -27,7 +27,7 @@ async fn find(netlink: &Netlink, port: u16) -> Option<OwnLan> {
     let main = own_endpoint::detect(netlink).await.ok()??;
     let all = netlink.local_addresses().await.ok()?;
     let interface = &all.iter().find(|it| it.address.addr() == main)?.interface;
-    // A router withdraws its public IPv6 prefix with the line.
+    // A public IPv6 address does not last: a router withdraws its prefix when the line fails.
     let lasts = |ip: &IpAddr| !matches!(ip, IpAddr::V6(ip) if !ip.is_unique_local());
     let beside = all.iter().filter(|it| !it.ours && it.interface == *interface).map(|it| it.address.addr());
     Some(OwnLan {

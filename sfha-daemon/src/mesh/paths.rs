@@ -39,7 +39,8 @@ use crate::storage::paths::{INTERFACE, MESH_API_PORT};
 /// Delay before trying to open the socket again.
 const REBIND_DELAY: Duration = Duration::from_secs(1);
 
-/// Time for an answer over the LAN. If that is blocked, packets are lost until then, or until the next one of the peer.
+/// How long a trial of a peer's LAN endpoint waits for an answer. If the LAN is blocked, packets are lost for this
+/// long, or until the peer's next packet arrives.
 const TRIAL_TIMEOUT: Duration = Duration::from_millis(50);
 
 /// How long a node keeps forwarding enabled after it was last used as a relay.

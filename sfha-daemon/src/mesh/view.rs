@@ -47,7 +47,7 @@ pub(super) fn fill(
             peer.rtt_ms = path.rtt.map(milliseconds);
             peer.loss = path.loss_permille.map(|loss| f64::from(loss) / 1000.0);
             (peer.endpoint_problem, peer.path_mtu) = (*problem, *largest);
-            // Two homes behind one CGNAT look like one.
+            // Nodes of different sites are not neighbours, although two homes behind one CGNAT look like one home.
             let sites = state.nodes.get(&me).and_then(|own| own.site.as_ref()).zip(node.site.as_ref());
             peer.needs_line = path.needs_line && sites.is_none_or(|(own, theirs)| own == theirs);
             peer.behind_nat = path.is_behind_nat;

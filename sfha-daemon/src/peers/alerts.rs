@@ -30,7 +30,7 @@ use crate::storage::store::Node;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 
-/// A node may have missed an announcement.
+/// The books are also merged at this interval, because a node may have missed an announcement.
 const MERGE_INTERVAL: Duration = Duration::from_secs(60);
 
 const MERGE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -115,7 +115,8 @@ impl Alerts {
     }
 
     fn change(&self, edit: impl FnOnce(&mut Book)) {
-        // The settings of a node that has just returned may lack a new target.
+        // Targets are only forgotten while this node is operational:
+        // the settings of a node that has just returned may lack a new target.
         let (is_current, state) =
             (self.core.watch_status().borrow().phase == Phase::Operational, self.core.state());
         self.book.send_if_modified(|book| {
@@ -144,7 +145,8 @@ impl Alerts {
             .collect()
     }
 
-    /// A node that does not answer may cause a second message, but never delays the first for long.
+    /// Merges the other nodes' books into this node's. A node that does not answer may cause a message to be sent
+    /// twice, but never delays it for long.
     pub(super) async fn merge(&self) {
         let books =
             join_all(self.others().into_iter().map(|id| self.ask(id, &Request::Incidents, MERGE_TIMEOUT)))
@@ -152,7 +154,7 @@ impl Alerts {
         self.change(|own| books.into_iter().flatten().for_each(|other| own.merge(other)));
     }
 
-    /// Has the other nodes merge now.
+    /// Asks the other nodes to merge the books at once.
     async fn announce(&self) {
         join_all(
             self.others().into_iter().map(|id| self.ask::<()>(id, &Request::MergeIncidents, MERGE_TIMEOUT)),

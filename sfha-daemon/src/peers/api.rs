@@ -69,7 +69,7 @@ pub enum Request {
     MergeIncidents,
     /// The answer is why a test message could not be sent, if it could not.
     TestAlert {
-        /// Of the target.
+        /// The name of the target.
         name: String,
     },
     /// The answer is the node's endpoint on its LAN, if it has one.
@@ -167,7 +167,7 @@ pub struct Api {
     pub rotator: Option<Arc<Rotator>>,
     /// Past events, for nodes that were away.
     pub history: History,
-    /// What alerts are about.
+    /// This node's book of incidents, from which alerts are sent.
     pub incidents: tokio::sync::watch::Sender<sfha_core::alerts::Book>,
 }
 
@@ -194,7 +194,8 @@ impl Service for Api {
             Request::Projects => encode(&Ok(super::projects::running(&self.core.state()))),
             Request::Incidents => encode(&Ok(&*self.incidents.borrow())),
             Request::MergeIncidents => {
-                // The merge asks the other nodes, so it must not keep one of the slots for requests.
+                // Merge in a task of its own:
+                // the merge asks the other nodes, so it must not occupy a slot for requests.
                 let alerts = Alerts::of(self);
                 tokio::spawn(async move { alerts.merge().await });
                 encode(&Ok(()))
@@ -262,7 +263,7 @@ impl Api {
         if turn.is_some() {
             self.prepare_for(request).await?;
         }
-        // The members answer while the command is on its way.
+        // Ask the members for their LAN endpoints in parallel, while the command is on its way.
         let lan_endpoints = tokio::spawn(lan_endpoints::collect(self.clone()));
         let add = Command::AddNode {
             invite: request.claims.invite.clone(),

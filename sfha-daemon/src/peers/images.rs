@@ -134,12 +134,12 @@ impl Wish {
                 (received, _) => received?,
             };
         }
-        // With its name, the image counts as present. Docker does not sync the files of its layers.
+        // Sync before tagging: a tagged image counts as present, and Docker does not sync the files of its layers.
         let sync =
             move || info.image_folders().iter().try_for_each(|it| files::sync_file_system(it.as_ref()));
         tokio::task::spawn_blocking(sync).await??;
         images::tag(&id, &fetched_name(name)).await?;
-        // An error makes the next attempt wait.
+        // Fail if the image still differs, because only an error delays the next attempt.
         ensure!(
             local_image(name).await?.is_some_and(|it| it.is_same(image)),
             "Docker describes it otherwise than on the holder"
@@ -148,7 +148,8 @@ impl Wish {
         Ok(())
     }
 
-    /// Returns its ID on this node. Each of Docker's two stores gives it another one.
+    /// Fetches the image from the holder, and returns its ID on this node.
+    /// Docker's two image stores give different IDs to one image.
     async fn receive(&self, api: &Api) -> Result<String> {
         ensure!(images::architecture().await? == self.image.architecture, "it is for another architecture");
         let opened =

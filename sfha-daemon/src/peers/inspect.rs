@@ -37,7 +37,7 @@ pub enum Question {
     Log(String, Range),
     /// The answer is the list of that service's containers.
     Containers(String),
-    /// An operator is about to start or restart it, which approves its files.
+    /// An operator is about to start or restart this service, which approves its files.
     /// The answer is why that service would not start again, if its node can tell.
     Restart(String),
     /// The answer is the error of a health check with this target, if it fails.
@@ -50,7 +50,7 @@ pub enum Question {
         /// Replaces that check's timeout.
         timeout_ms: Option<u64>,
     },
-    /// The answer is why a built-in driver could not take that server over, if it could not.
+    /// The answer is the reason why a built-in driver could not take this database server over, if there is one.
     Database {
         /// The unit of the server.
         unit: String,

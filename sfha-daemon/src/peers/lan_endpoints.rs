@@ -12,7 +12,7 @@ use tokio::time::Instant;
 use crate::peers::api::Api;
 use crate::peers::client::Server;
 
-/// A member that takes longer is left out. Its probes invite the new node to its LAN a few seconds later.
+/// A member that takes longer to answer is left out. Its probes invite the new node to its LAN a few seconds later.
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(1500);
 
 pub(super) async fn collect(api: Api) -> BTreeMap<NodeId, SocketAddr> {

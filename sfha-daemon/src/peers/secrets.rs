@@ -37,13 +37,14 @@ const FETCH_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long an operator waits for a change.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(25);
 
-/// How long an operator then waits for the nodes that the change has cost their place in the ring.
+/// How long an operator waits, after the change, for nodes that have dropped out of the ring because of it.
 const RETURN_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Held while this node has a secret that the state does not name yet.
 static ANNOUNCING: Mutex<()> = Mutex::const_new(());
 
-/// Begins a change, after the one that is under way, and waits until it has ended and the ring is as before.
+/// Renews the cluster's secret, after any renewal that is under way.
+/// Waits until the renewal has ended and the ring is as before.
 ///
 /// # Errors
 /// `secrets-pending`, `nodes-away`, `file-write`, and the errors of applying a command.
@@ -64,7 +65,7 @@ pub async fn rotate(node: &Node, core: &CoreHandle) -> Result<(), Failure> {
     drop(announcing);
     // A change that another operator began counts, too.
     wait_until(core, |state| state.secrets.change.is_none() && state.secrets.current != before).await?;
-    // Corosync may drop a slow member when it switches keys. One that does not return is reported as away.
+    // Corosync may drop a slow member when it switches keys. A member that does not return is reported as away.
     let was_online = |id| status.nodes.iter().any(|it| it.id == id && it.online);
     let mut present = core.watch_status();
     let are_back = present.wait_for(|now| now.nodes.iter().all(|it| it.online || !was_online(it.id)));

@@ -34,38 +34,38 @@ fn try_write(path: &Path, content: &[u8], mode: u32) -> io::Result<()> {
     File::open(folder)?.sync_all()
 }
 
-/// Creates a folder and those above it. Each new one is synced into its parent: a power cut could otherwise lose it, with
-/// all the files that were synced in it.
+/// Creates a folder and its missing parents. Each new folder is synced into its parent: a power cut could otherwise
+/// lose the folder, with all the files that were synced in it.
 ///
 /// # Errors
-/// Those of the file system.
+/// A folder cannot be created or synced.
 pub fn create_folders(folder: &Path) -> io::Result<()> {
     let missing = folder.ancestors().take_while(|above| !above.exists()).count();
     fs::create_dir_all(folder)?;
     folder.ancestors().take(missing).try_for_each(sync_parent)
 }
 
-/// Writes the content of a file, or the entries of a folder, to disk.
+/// Syncs the content of a file, or the entries of a folder, to disk.
 ///
 /// # Errors
-/// Those of the file system.
+/// The path cannot be opened or synced.
 pub fn sync(path: &Path) -> io::Result<()> {
     File::open(path)?.sync_all()
 }
 
-/// Writes to disk that this name was created or removed.
+/// Syncs the folder that contains `path`, so that the creation or removal of `path` is on disk.
 ///
 /// # Errors
-/// Those of the file system.
+/// The folder cannot be opened or synced.
 pub fn sync_parent(path: &Path) -> io::Result<()> {
     sync(path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new(".")))
 }
 
-/// Writes the whole file system that has this folder to disk, after another program has changed unknown files in it. This
-/// can take seconds, so it is for one-shot commands.
+/// Syncs the whole file system that contains `folder`, after another program has changed unknown files in it. This can
+/// take seconds, so it is for one-shot commands.
 ///
 /// # Errors
-/// Those of the file system.
+/// The folder cannot be opened, or its file system cannot be synced.
 pub fn sync_file_system(folder: &Path) -> io::Result<()> {
     Ok(nix::unistd::syncfs(File::open(folder)?)?)
 }
@@ -96,7 +96,8 @@ pub fn replace(path: &Path, old: &[u8], content: &[u8]) -> Result<bool, Failure>
     try_replace(path, old, content).map_err(|error| write_failed(path, &error))
 }
 
-/// Takes all rights from other users, before a secret is written to the file. Those of its group stay.
+/// Removes all permissions of other users from a file, before a secret is written to it.
+/// The group keeps its permissions.
 pub fn keep_from_others(path: &Path) -> Result<(), Failure> {
     let Some(mode) = mode(path).filter(|it| it & 0o007 != 0) else { return Ok(()) };
     fs::set_permissions(path, fs::Permissions::from_mode(mode & !0o007))

@@ -37,7 +37,7 @@ const ASK_INTERVAL: Duration = Duration::from_millis(500);
 struct Plan {
     /// Endpoints, sorted: the first host creates the cluster.
     hosts: Vec<String>,
-    /// It is the last of the hosts.
+    /// The endpoint of the witness, which is also the last of the `hosts`.
     witness: Option<String>,
     port: u16,
     secret: BootstrapSecret,

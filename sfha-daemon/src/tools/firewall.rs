@@ -69,7 +69,7 @@ pub async fn run(
         output(command).await?;
     }
     if !commands.is_empty() {
-        // ufw and firewalld keep their rules there, and promise no sync.
+        // ufw and firewalld keep their rules in /etc, and do not promise to sync them.
         let etc = Path::new("/etc");
         files::sync_file_system(etc).map_err(|error| files::write_failed(etc, &error))?;
         found = Found::read().await?;

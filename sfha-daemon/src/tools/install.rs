@@ -200,7 +200,8 @@ fn check_rights(command: &str) -> Result<()> {
     Ok(())
 }
 
-/// Runs a maintainer script of the package as dpkg would, and syncs the groups and the links of units that it has changed.
+/// Runs a maintainer script of the package as dpkg would.
+/// Then syncs `/etc`, where the script changes user groups and the links of units.
 fn run_script(script: &str, action: &str) -> Result<()> {
     let mut shell = Command::new("/bin/sh");
     shell.args(["-c", script, "sfhad", action]).env_clear().env("PATH", "/usr/sbin:/usr/bin:/sbin:/bin");

@@ -40,7 +40,7 @@ impl Overload {
         }
     }
 
-    /// The daemon has just shown a sign of overload.
+    /// Whether the daemon has shown a sign of overload within the last `LATE_TIME`.
     pub fn is_late(&self, now: Time) -> bool {
         self.signs.last().is_some_and(|at| now < *at + LATE_TIME)
     }

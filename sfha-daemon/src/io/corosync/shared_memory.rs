@@ -1,5 +1,5 @@
-//! What a Corosync that was killed leaves in `/dev/shm`: 3 MiB for each client that was killed with it, and 8 MiB for its
-//! black box if that was on. Nothing else removes them before the next boot.
+//! The files that a killed Corosync leaves in `/dev/shm`: 3 MiB for each client that was killed with it, and 8 MiB for
+//! its black box if that was on. Nothing else removes them before the next boot.
 
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
@@ -30,7 +30,8 @@ fn remove_in(folder: &Path, runs: impl Fn(&str) -> bool) -> io::Result<()> {
     Ok(())
 }
 
-/// Other programs use libqb, too. The files of a connection name its service, as in `qb-event-cpg-data`.
+/// Whether a libqb connection is Corosync's, since other programs use libqb too. The files of a connection name its
+/// service, as in `qb-event-cpg-data`.
 fn is_of_corosync(connection: &Path) -> bool {
     let names_service = |file: fs::DirEntry| {
         matches!(

@@ -15,7 +15,7 @@ use super::SOCKET;
 
 const MAX_ANSWER_BYTES: u64 = 16 << 20;
 
-/// Each request has a connection of its own, because Docker may have restarted since the last one.
+/// Builds a request with a connection of its own, because Docker may have restarted since the last request.
 pub fn request(method: Method, path: &str) -> io::Result<RequestBuilder> {
     request_by(method, path, http_client())
 }
@@ -25,7 +25,7 @@ pub fn request_by(method: Method, path: &str, client: reqwest::ClientBuilder) ->
     Ok(client.request(method, format!("http://docker{path}")))
 }
 
-/// `None` if there is no such object.
+/// Sends a request, and returns Docker's answer; `None` if there is no such object.
 pub async fn send(request: RequestBuilder) -> io::Result<Option<Response>> {
     let answer = request.send().await.map_err(cause)?;
     match answer.status() {
@@ -50,7 +50,7 @@ pub async fn text(answer: Response) -> io::Result<String> {
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
-/// Callers tell a Docker that is stopped from one that hangs by the kind of the error.
+/// Converts an error and keeps its IO kind, by which callers tell a stopped Docker from one that hangs.
 fn cause(error: reqwest::Error) -> io::Error {
     let causes = std::iter::successors(Some(&error as &dyn Error), |it| (*it).source());
     let kind = causes.clone().find_map(|it| it.downcast_ref().map(io::Error::kind));

@@ -24,7 +24,7 @@ use super::{CHANGE_TIMEOUT, call, escaped, get};
 /// Docker packs a whole image before it sends the first byte, and unpacks it after the last.
 const PACK_TIMEOUT: Duration = Duration::from_secs(900);
 
-/// What an image passes on to its containers.
+/// The settings that an image passes on to its containers.
 const SETTINGS: [&str; 10] = [
     "Cmd",
     "Entrypoint",
@@ -77,7 +77,8 @@ pub async fn inspect(name: &str) -> io::Result<Option<Image>> {
     }))
 }
 
-/// Versions of Docker differ in which empty settings they show.
+/// Computes the digest of an image's layers and settings. Empty settings count as absent, because versions of Docker
+/// differ in which of them they show.
 fn content(image: &Value) -> Option<[u8; 32]> {
     let layers = image["RootFS"]["Layers"].as_array().filter(|it| !it.is_empty())?;
     let is_set = |value: &&Value| ![json!(null), json!(""), json!([]), json!({})].contains(value);
@@ -107,7 +108,7 @@ pub async fn save(id: &str) -> io::Result<impl AsyncBufRead + Unpin> {
     timeout(PACK_TIMEOUT, send(request)).await??.map(reader).ok_or_else(|| io::Error::other("no such image"))
 }
 
-/// Returns the ID that the image has on this node.
+/// Loads an image from an archive, and returns the ID that the image has on this node.
 pub async fn load(archive: UnixStream) -> io::Result<String> {
     let progress = Arc::new(Notify::new());
     let frames = ReaderStream::with_capacity(archive, 1 << 16).map_ok(Frame::data).inspect_ok({
@@ -126,7 +127,8 @@ pub async fn load(archive: UnixStream) -> io::Result<String> {
     }
 }
 
-/// Docker answers 200 before it has read the archive, and reports its errors in the body.
+/// Reads the image's ID, or an error, from the answer to a load. Docker answers 200 before it has read the archive, and
+/// reports its errors in the body.
 fn loaded_id(answer: &str) -> io::Result<String> {
     let mut id = None;
     for line in answer.lines() {
@@ -142,16 +144,18 @@ fn loaded_id(answer: &str) -> io::Result<String> {
     id.ok_or_else(|| io::Error::other("Docker has loaded no image"))
 }
 
-/// Pulls `REPOSITORY@DIGEST` without credentials. Docker reports errors in the body: [`prove`] the image afterwards.
+/// Pulls `REPOSITORY@DIGEST` without credentials.
+/// Docker reports errors only in the body, so [`prove`] the image afterwards.
 pub async fn pull(digest: &str) -> io::Result<()> {
     call(Method::POST, &format!("/images/create?fromImage={}", escaped(digest)), "", PACK_TIMEOUT)
         .await
         .map(drop)
 }
 
-/// Fails unless Docker can create a container from the image. It may list one whose layers it could not unpack.
+/// Fails unless Docker can create a container from the image.
+/// Docker may list an image whose layers it could not unpack.
 pub async fn prove(id: &str) -> io::Result<()> {
-    // With a fixed name, an interrupted proof leaves one container at most.
+    // The test container has a fixed name, so that interrupted tests leave at most one behind.
     let remove = || call(Method::DELETE, "/containers/sfha-image-test?v=1", "", CHANGE_TIMEOUT);
     remove().await?;
     let body = json!({"Image": id, "Entrypoint": ["never-started"], "NetworkDisabled": true}).to_string();

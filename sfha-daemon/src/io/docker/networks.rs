@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::{CHANGE_TIMEOUT, call, escaped, get};
 
-/// What it takes to create the same network again.
+/// The settings of a Docker network that are needed to create it again.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "PascalCase")]
 pub struct Network {
@@ -28,7 +28,7 @@ pub struct Network {
 }
 
 impl Network {
-    /// Its containers only reach each other on one node.
+    /// Whether this is a bridge network, whose containers only reach each other on one node.
     pub fn is_bridge(&self) -> bool {
         self.driver == "bridge"
     }
@@ -41,13 +41,13 @@ impl Network {
             .filter_map(|it| it["Subnet"].as_str()?.parse().ok())
     }
 
-    /// Its key in the Compose project that has created it.
+    /// The network's key in the Compose project that has created it.
     pub fn compose_key(&self) -> Option<&String> {
         self.labels.as_ref()?.get("com.docker.compose.network")
     }
 }
 
-/// Docker would also find a network whose ID begins with that name, such as `db`.
+/// Returns the network with exactly this name. Docker would also find one whose ID begins with the name, such as `db`.
 pub async fn inspect(name: &str) -> io::Result<Option<Network>> {
     Ok(get::<Network>(&format!("/networks/{}", escaped(name))).await?.filter(|it| it.name == name))
 }
@@ -58,7 +58,7 @@ pub async fn create(network: &Network) -> io::Result<()> {
     call(Method::POST, "/networks/create", &body.to_string(), CHANGE_TIMEOUT).await.map(drop)
 }
 
-/// Docker refuses while a container runs on it.
+/// Removes a network. Docker refuses while a container runs on it.
 pub async fn remove(name: &str) -> io::Result<()> {
     call(Method::DELETE, &format!("/networks/{}", escaped(name)), "", CHANGE_TIMEOUT).await.map(drop)
 }

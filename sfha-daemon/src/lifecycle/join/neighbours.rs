@@ -1,5 +1,5 @@
-//! A joining node calls its neighbours on their LAN before it starts Corosync. So it is never a member on a path that
-//! would end with the line of their router.
+//! A joining node calls its neighbours on their LAN before it starts Corosync. Its membership then never depends on a
+//! path that would fail with the line of their router.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -19,11 +19,12 @@ use crate::io::wireguard::{Device, Peer, WireguardError};
 use crate::mesh::{self, endpoints};
 use crate::storage::store::Node;
 
-/// A busy neighbour may not know the new key at the first call, and WireGuard would only call again after 5 s.
+/// How often a neighbour is called. A busy one may not know the new key at the first call, and WireGuard itself would
+/// only call again after 5 s.
 const CALLS: usize = 3;
 const CALL_TIMEOUT: Duration = Duration::from_millis(300);
 
-/// Leaves a session with each neighbour that answers, and saves its endpoint for the next boot.
+/// Opens a WireGuard session with each neighbour that answers, and saves the neighbour's endpoint for the next boot.
 pub async fn meet(
     node: &Node,
     lan_endpoints: &BTreeMap<NodeId, SocketAddr>,
@@ -54,14 +55,15 @@ pub async fn meet(
     endpoints::save(&node.paths, neighbours)
 }
 
-/// Returns the endpoints of the peers that have answered. Only these stay on the device.
+/// Calls the candidates, and returns the endpoints of those that have answered. Only they stay on the device as peers.
 async fn call(
     device: &Device,
     candidates: &BTreeMap<NodeId, Peer>,
 ) -> Result<BTreeMap<NodeId, SocketAddr>, WireguardError> {
     let all = Vec::from_iter(candidates.values().cloned());
     let mut answered = BTreeMap::new();
-    // The member that has admitted this node may be a neighbour, with a session through the router.
+    // Drop all sessions first:
+    // the member that has admitted this node may be a neighbour, with a session through the router.
     device.sync_peers(&[]).await?;
     for _ in 0..CALLS {
         device.sync_peers(&all).await?;

@@ -1,4 +1,4 @@
-//! Brings the messages of the book to their targets. Each target has its own pace, and gets its messages in order.
+//! Delivers the messages of the book to their targets. Each target has its own pace, and gets its messages in order.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -19,11 +19,12 @@ use crate::clock::{self, unix_now};
 use crate::peers::api::Request;
 use crate::peers::server::REQUEST_TIMEOUT;
 
-/// The pause after a failure doubles from the first of these to the second.
+/// The pause after a first failure. It doubles with each further failure, up to `LONGEST_PAUSE`.
 const FIRST_PAUSE: Duration = Duration::from_secs(5);
 const LONGEST_PAUSE: Duration = Duration::from_secs(60);
 
-/// Longer than one attempt. After this time, the other nodes try in turn: the writer may be dead, or without its line.
+/// How long only the node that wrote a message tries to send it, which is longer than one attempt. The other nodes then
+/// try in turn, because the writer may be dead, or without its line.
 const WRITERS_LEAD: Duration = Duration::from_secs(18);
 const TURN: Duration = Duration::from_secs(4);
 
@@ -98,7 +99,8 @@ impl Alerts {
         outcome
     }
 
-    /// The first node sends it while the cluster has quorum. If that node fails to, the others try.
+    /// Sends heartbeats to a target. The first node sends them while the cluster has quorum.
+    /// If it fails, the others try.
     async fn beat(&self, name: &str, target: &Target) {
         loop {
             clock::pause(INTERVAL).await;
@@ -129,7 +131,7 @@ impl Alerts {
         Ok(send(&target, &self.node.state.cluster, Some(&alert)).await.err().map(|it| it.error))
     }
 
-    /// Has each node send a test message to that target, or to all.
+    /// Has each node send a test message to the `wanted` target, or to all targets.
     ///
     /// # Errors
     /// `not-found`.
@@ -149,7 +151,7 @@ impl Alerts {
     async fn test_everywhere(&self, name: &str) -> Vec<AlertTested> {
         let state = self.core.state();
         let each = state.nodes.iter().zip(0..).map(|((id, node), place)| async move {
-            // Chats take one message a second.
+            // The nodes send one after the other, because chat services accept one message a second.
             sleep(INTERVAL * place).await;
             let answer = match *id {
                 id if id == self.node.me => self.test_here(name).await.ok(),
@@ -166,7 +168,7 @@ impl Alerts {
             }
         });
         let results = join_all(each).await;
-        // One node is enough to deliver a message.
+        // The target only has an error if all nodes have failed: one node is enough to deliver a message.
         let errors: Option<Vec<_>> =
             results.iter().filter(|it| it.tested).map(|it| it.error.clone()).collect();
         self.change(|book| book.set_error(name, errors.and_then(|mut it| it.pop())));

@@ -352,7 +352,7 @@ fn own_address(facts: &Facts) -> Option<Observation> {
 }
 
 fn mtu(facts: &Facts, all: &mut Vec<Observation>) {
-    // The mesh has one MTU, so the advice is that of the status, for the narrowest path of any node.
+    // The mesh has one MTU, so advise the same value as the status: that of the narrowest path of any node.
     let nodes = status(facts).into_iter().flat_map(|status| &status.nodes);
     let narrowest = nodes.flat_map(|node| node.narrow_paths.values().copied()).min();
     let advised = |mtu: u32| narrowest.map_or(mtu, |narrowest| narrowest.min(mtu));
@@ -451,7 +451,8 @@ fn latency(facts: &Facts, all: &mut Vec<Observation>) {
     } else if status.latency.as_ref().is_some_and(|it| !it.longest.fits) {
         warning(Symptom::LatencyHigh).with("node", node).with("profile", detection.profile.as_str())
     } else {
-        // An average also has the delays that have passed. The status takes the quickest of several samples.
+        // Report nothing:
+        // this average includes delays that are over, while the status takes the quickest of several samples.
         return;
     };
     all.push(found.with("milliseconds", format!("{rtt:.1}")).with("token", detection.token_ms));

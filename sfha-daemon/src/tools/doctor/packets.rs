@@ -24,7 +24,7 @@ pub struct Reached {
     pub tcp: bool,
     /// `None` if its version is unknown, or answers no test.
     pub udp: Option<bool>,
-    /// Corosync has it in this node's ring, or this node has no ring.
+    /// The other node is in this node's ring, or this node has no ring.
     pub corosync: bool,
     /// The ports of its copies that neither accept a connection nor refuse it, as that of a stopped server does.
     pub silent_databases: Vec<u16>,

@@ -6,7 +6,7 @@ use std::path::Path;
 use sfha_core::config::volume::HOME;
 use sfha_proto::doctor::Symptom;
 
-/// `root` is `/`, except in tests.
+/// Looks for a QEMU guest agent or an `updatedb` that would disturb the volumes. `root` is `/`, except in tests.
 pub fn gather(root: &Path) -> Vec<Symptom> {
     let is_setting = |line: &str| line.trim_start().starts_with("PRUNEPATHS") && line.contains(HOME);
     let found = [
@@ -25,7 +25,8 @@ pub fn gather(root: &Path) -> Vec<Symptom> {
     found.into_iter().filter(|it| it.1 && root.join(&HOME[1..]).exists()).map(|it| it.0).collect()
 }
 
-/// An old agent freezes the last mount first. If that is of the disk below a volume, the volume can no longer be flushed.
+/// Whether the disk that holds the volumes is mounted again after a volume. An old guest agent freezes the last mount
+/// first, and a volume cannot be flushed once its disk is frozen.
 fn has_late_bind_mount(table: &str) -> bool {
     let mounts = Vec::from_iter(
         table.lines().filter_map(|it| it.split(' ').nth(2).zip(it.split(' ').nth(4).map(Path::new))),

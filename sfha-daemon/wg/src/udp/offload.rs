@@ -12,15 +12,16 @@ use tokio::net::UdpSocket;
 /// The largest payload of UDP over IPv4.
 const MAX_RUN_BYTES: usize = 65507;
 
-/// A full packet at the smallest MTU, encrypted. Corosync's are smaller and form no run, so they pass a path that loses
-/// runs.
+/// The encrypted size of a full packet at the smallest MTU. Corosync's packets are smaller and form no run, so they get
+/// through a path that loses runs.
 const FULL_BYTES: usize = 1280 + 32;
 
-/// A full segment of a stream between two daemons, encrypted. It is as small as Corosync's fragments. A run
-/// stays within the kernel's 64 segments.
+/// The encrypted size of a full segment of a stream between two daemons, which is as small as Corosync's fragments. A
+/// run of this size stays within the kernel's limit of 64 segments.
 const STREAM_BYTES: usize = 1180 + 32;
 
-/// So many of those are a stream. A message of Corosync has at most eight fragments.
+/// Packets smaller than `FULL_BYTES` only form a run if there are this many, which shows that they are a stream. A
+/// message of Corosync has at most eight fragments.
 const MIN_STREAM_RUN: usize = 12;
 
 /// How many of the first `packets` can be sent as one: they have one destination and one size, but the last may be
