@@ -163,14 +163,15 @@ impl Console {
                     Effect::Redraw => self.screen.clear()?,
                     Effect::Send(request) => self.send(request),
                     Effect::Run(tag, job) => jobs.start(tag, job),
-                    // No frame shows a join as done before the node would come back from a power cut.
+                    // Wait here, so that no frame shows a join as done before the node would come back
+                    // after a power cut.
                     Effect::Unit(UnitAction::Enable) => {
                         let answer = self.unit(UnitAction::Enable).await;
                         self.app.update(answer);
                     }
                     Effect::Unit(action) => {
                         let (answer, answers) = (self.unit(action), self.answers.clone());
-                        // Fails if the dashboard has ended.
+                        // Sending fails if the console has ended.
                         tokio::spawn(async move { answers.send(answer.await).await.is_ok() });
                     }
                     Effect::ReadFencing => self.read_fencing(),
@@ -206,7 +207,7 @@ impl Console {
         }
     }
 
-    /// Asks the service manager.
+    /// Asks systemd to start or enable the daemon, and returns the answer as a message.
     fn unit(&self, action: UnitAction) -> impl Future<Output = Msg> + use<> {
         // systemd manages only the daemon at the default socket.
         let managed = self.socket == Path::new(SOCKET_PATH);

@@ -51,7 +51,7 @@ pub struct ServiceSetArgs {
 
 #[derive(Debug, PartialEq, Eq, Args)]
 pub struct ResourceOptions {
-    // An unset variable of a script must not remove the check.
+    // An empty value is refused: an unset variable in a script must not remove the check.
     #[arg(long, value_name = t!("value-target"), value_parser = NonEmptyStringValueParser::new(),
           help = t!("arg-check"))]
     pub check: Option<String>,

@@ -12,10 +12,10 @@ use super::{CHANGE_TIMEOUT, Session};
 use crate::text::i18n::{self, Lang};
 use crate::text::problem::Problem;
 
-/// Sixteen nodes send one after the other, and the last one may time out.
+/// Long enough for sixteen nodes to send one after the other, and for the last one to time out.
 const TEST_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The first target sets the language of the messages to that of this program.
+/// Adds a target. The first target also sets the language of the messages to that of this program.
 pub async fn add(session: &Session, name: String, url: Secret<String>) -> Result<Applied, Problem> {
     session.check_version(method::ALERT_ADD, Feature::Alerts).await?;
     let language = if i18n::current() == Lang::French { Language::French } else { Language::English };

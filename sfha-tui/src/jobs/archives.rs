@@ -81,7 +81,7 @@ fn store(made: &Value, file: &Path) -> Result<(), Problem> {
         let written =
             writeln!(to, "{made}").and_then(|()| to.sync_all()).and_then(|()| fs::rename(&draft, file));
         written.inspect_err(|_| drop(fs::remove_file(&draft)))?;
-        // The new name is only on disk once its folder is.
+        // The new name is only on disk once its folder is synced.
         File::open(file.with_file_name("."))?.sync_all()
     };
     write().map_err(|error| file_problem(ErrorCode::FileWrite, file, "cause", &error))

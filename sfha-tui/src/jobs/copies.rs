@@ -103,12 +103,13 @@ pub async fn wait(
     }
 }
 
-/// How long a copy has run, if it was only watched between these percentages. Zero until it has advanced.
+/// Estimates how long a copy has run in all, from the time for which it was `watched` between two percentages. Returns
+/// zero until the copy has advanced.
 fn whole_time(from: u8, to: u8, watched: Duration) -> Duration {
     (watched * to.into()).checked_div(to.saturating_sub(from).into()).unwrap_or_default()
 }
 
-/// A full copy of a volume only reports its percentage.
+/// Estimates the bytes that a full copy of a volume has transferred, since the copy only reports a percentage.
 fn estimate(service: &ServiceStatus, percent: u8, elapsed: Duration) -> Transfer {
     let primary =
         service.copies.iter().find(|it| it.state == CopyState::Primary).and_then(|it| it.volume.as_ref());

@@ -19,7 +19,8 @@ pub async fn plan(session: &Session, params: &DrillParams) -> Result<(DrillRepor
     Ok((plan, lines))
 }
 
-/// A drill that has begun has a report, even if it fails.
+/// Runs a drill, and returns its report with the reason of a failure.
+/// A drill that has begun has a report even if it fails.
 pub async fn run(session: &Session, params: &DrillParams) -> Result<(DrillReport, Option<Problem>), Problem> {
     let mut report: DrillReport = session.call(method::OPERATION_DRILL, params, CHANGE_TIMEOUT).await?;
     let end = operation::follow(session, DRILL, report.operation, |status| {

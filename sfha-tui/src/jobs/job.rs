@@ -23,11 +23,11 @@ use crate::text::words::{self, Sentence, Tone};
 pub enum Job {
     PlanProtection(Box<Protection>),
     Protect(Box<Protection>),
-    /// A dry run gives its plan.
+    /// Protects all projects of this server. A dry run returns the plan.
     ProtectServer(ProtectParams),
-    /// Likewise.
+    /// Runs a drill. A dry run returns the plan.
     Drill(DrillParams),
-    /// It also tests the new target.
+    /// Adds a target of alerts, and tests it.
     AddAlert {
         name: String,
         url: Secret<String>,

@@ -17,7 +17,7 @@ use crate::text::{format, t};
 
 const BYTES_PER_SECOND: u64 = 100_000_000;
 
-/// Files.
+/// The number of files that an import is assumed to copy in a second.
 const COPIED_PER_SECOND: u64 = 5000;
 const CHECKED_PER_SECOND: u64 = 100_000;
 
@@ -110,7 +110,8 @@ fn volume(name: &str, node: &str, plan: &VolumePlan) -> [Sentence; 3] {
     ]
 }
 
-/// On a modest disk. Nothing is measured before the operator has agreed.
+/// Estimates the duration of the copy and of the stop on a modest disk.
+/// Nothing is measured before the operator has agreed.
 fn estimate(plan: &VolumePlan) -> String {
     let bytes: u64 = plan.folders.iter().map(|it| it.1).sum();
     let copy = 1 + bytes / BYTES_PER_SECOND + plan.files / COPIED_PER_SECOND;

@@ -16,15 +16,17 @@ use crate::text::problem::Problem;
 use crate::text::t;
 use crate::text::words::{Tone, copies, operations, remains};
 
-/// The daemon may restart, or lose quorum, for this long.
+/// How long the client keeps waiting while the daemon restarts or lacks quorum.
 const ABSENCE_TIMEOUT: Duration = Duration::from_secs(45);
 
-/// An older daemon has no operations, and stops an application for the whole copy of its files.
+/// Whether the daemon supports operations.
+/// An older one does not, and stops an application for the whole copy of its files.
 pub async fn are_known(session: &Session) -> bool {
     session.check_version("", Feature::Operations).await.is_ok()
 }
 
-/// Returns once the operation on that service is done, or has only the start of a removed project left. `watch` gets each status.
+/// Begins an operation on a service, and waits until it is done or only has to start a removed project again. `watch`
+/// is called with each status.
 pub async fn run(
     session: &Session,
     method: &'static str,
@@ -39,7 +41,7 @@ pub async fn run(
     follow(session, name, id, watch).await
 }
 
-/// The same for an operation that has begun.
+/// Like `run`, for an operation that has already begun.
 pub async fn follow(
     session: &Session,
     name: &str,

@@ -20,7 +20,7 @@ pub struct Protection {
 impl Protection {
     pub async fn plan(&self, session: &Session) -> Result<Vec<Sentence>, Problem> {
         let mut lines = new_service::plan(session, &self.service).await?;
-        // A small screen only shows the first lines.
+        // The checks and the warnings come first, because a small screen only shows the first lines.
         lines.splice(..0, checks::try_once(session, checks::of_new_service(&self.service)).await);
         lines.sort_by_key(|(tone, _)| *tone < Tone::Warn);
         Ok(lines)
@@ -36,7 +36,7 @@ impl Protection {
         let Some(vip) = new_vip else { return new_service::add(session, &service).await.map(|()| done) };
         let (name, params, mut obstacle) =
             (vip.name.clone(), AdditionParams { service, vip: Some(vip) }, None);
-        // The reason goes with the VIP.
+        // Remember why the VIP does not start: the reason leaves the status when the VIP is removed again.
         let watch = |status: &ClusterStatus| match Start::of(status, &name, Timestamp::now()) {
             Some(Start::Failed { why, .. } | Start::Waiting(why)) => obstacle = Some(why),
             Some(Start::Active(_)) => obstacle = None,

@@ -25,7 +25,7 @@ use crate::text::words::{self, Sentence, Tone};
 /// A database has this long to stop and start as a plain server.
 const DATABASE_TIMEOUT: Duration = Duration::from_secs(90);
 
-/// Time between two questions to the volumes.
+/// Time between two requests for the progress of the volumes.
 const WATCH_INTERVAL: Duration = Duration::from_secs(3);
 
 pub async fn run(session: &Session, name: &str) -> Result<Vec<Sentence>, Problem> {
@@ -36,7 +36,7 @@ pub async fn run(session: &Session, name: &str) -> Result<Vec<Sentence>, Problem
     let is_project = service.as_ref().is_some_and(|it| ServiceKind::of(&it.unit).project().is_some());
     if (has_volume || is_project) && operation::are_known(session).await {
         let watch = |status: &ClusterStatus| {
-            // The service may move during a long precopy.
+            // Keep the latest status of the service, which may move during a long precopy.
             service = find(status).or(service.take());
             resumes = recorded(status, name).is_some_and(|it| it.step == OperationStep::Resume);
         };
@@ -69,7 +69,8 @@ fn recorded<'a>(status: &'a ClusterStatus, name: &str) -> Option<&'a OperationSt
     status.operations.iter().find(|it| it.name == name && it.id.is_some())
 }
 
-/// The service is removed even if its project does not start, so that is only a warning.
+/// Waits until the project of a removed service runs again. If it does not start, the service is removed all the same,
+/// so the result is only a warning.
 async fn wait_resumed(session: &Session, service: &ServiceStatus) -> Result<Vec<Sentence>, Problem> {
     loop {
         let status = session.status().await?;
@@ -93,7 +94,7 @@ async fn wait_resumed(session: &Session, service: &ServiceStatus) -> Result<Vec<
     }
 }
 
-/// Sends a request that applies a file, and waits until the data of each service that it removes is handed back.
+/// Sends a request that applies a config file, and waits until the data of each service that it removes is handed back.
 pub async fn by_file<T>(
     session: &Session,
     request: impl Future<Output = Result<T, Problem>>,
@@ -109,8 +110,8 @@ pub async fn by_file<T>(
     Ok((reply, lines))
 }
 
-/// Watches the replicated services during a request that may remove some. Each is returned as it was seen last, because
-/// it may move during a long precopy.
+/// Watches the replicated services during a request that may remove some. Returns the last status seen of each service,
+/// because a service may move during a long precopy.
 async fn watch<T>(
     session: &Session,
     request: impl Future<Output = T>,
@@ -125,7 +126,7 @@ async fn watch<T>(
     }
 }
 
-/// Waits for the data of a replicated service that has just been removed, and says where it is.
+/// Waits until the data of a replicated service that has just been removed is handed back, and says where the data is.
 async fn finish(session: &Session, service: &ServiceStatus) -> Result<Vec<Sentence>, Problem> {
     let (params, has_volume) = (NameParams { name: service.name.clone() }, !service.folders.is_empty());
     let released = wait_released(session, &params, has_volume).await?;
@@ -133,7 +134,7 @@ async fn finish(session: &Session, service: &ServiceStatus) -> Result<Vec<Senten
     Ok(released.into_iter().chain(has_application.then(|| (Tone::Plain, how_to_start(service)))).collect())
 }
 
-/// Waits for the nodes that are here. There is no time limit while one of them copies files.
+/// Waits until the reachable nodes have handed the data back. There is no time limit while one of them copies files.
 async fn wait_released(
     session: &Session,
     params: &NameParams,
@@ -153,7 +154,7 @@ async fn wait_released(
             return Ok(Some((Tone::Warn, text)));
         }
         if has_volume && asked.elapsed() > WATCH_INTERVAL {
-            // An older daemon cannot tell.
+            // Errors are ignored, because an older daemon does not know this request.
             let found: Releases =
                 session.call(method::VOLUME_RELEASES, params, READ_TIMEOUT).await.unwrap_or_default();
             asked = Instant::now();
@@ -180,7 +181,7 @@ async fn wait_released(
 fn how_to_start(service: &ServiceStatus) -> String {
     let editable = service.copies.iter().find(|it| it.volume.as_ref().is_some_and(|it| it.editable));
     let node = service.holder.as_ref().or(editable.map(|it| &it.node)).map_or("no-value", String::as_str);
-    // Debian 12 only has the separate program.
+    // Debian 12 has no Compose plugin, only the separate program `docker-compose`.
     let has_plugin = ["/usr/libexec", "/usr/lib", "/usr/local/lib"]
         .iter()
         .any(|it| Path::new(it).join("docker/cli-plugins/docker-compose").exists());

@@ -21,13 +21,14 @@ use crate::text::words::{self, Sentence, Tone};
 /// The wait ends when no operation, start or copy has been under way for this long. The cluster keeps trying.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(45);
 
-/// Returns the plan. Unless it is a dry run, the cluster has begun to carry it out.
+/// Asks the daemon to protect the projects, and returns the plan.
+/// Unless this is a dry run, the cluster has begun to carry the plan out.
 pub async fn request(session: &Session, params: &ProtectParams) -> Result<ProtectPlan, Problem> {
     session.check_version("protect", Feature::SharedFolders).await?;
     session.call(method::OPERATION_PROTECT, params, SURVEY_TIMEOUT).await
 }
 
-/// Fails if a service of the plan is not added, or does not run.
+/// Follows the additions of a plan to their end. Fails if a service of the plan is not added, or does not run.
 pub async fn follow(session: &Session, plan: &ProtectPlan) -> Result<Vec<Sentence>, Problem> {
     if plan.operation.is_none() {
         return Ok(Vec::new());
@@ -64,7 +65,7 @@ pub async fn follow(session: &Session, plan: &ProtectPlan) -> Result<Vec<Sentenc
     }
 }
 
-/// It runs, and only an operator can provide what other nodes still lack.
+/// Whether a service runs, and only an operator can provide what other nodes still lack for it.
 fn is_settled(service: &ServiceStatus) -> bool {
     let stays = |it: &Obstacle| it.is_expected() || matches!(it, Obstacle::LocalData | Obstacle::NoPath);
     service.state == ServiceState::Active && service.not_ready.iter().all(|it| stays(&it.reason))
@@ -78,7 +79,7 @@ fn is_busy(service: &ServiceStatus) -> bool {
 
 struct Watch<'a> {
     plan: &'a ProtectPlan,
-    /// By service. The status forgets a failed addition while others may go on for hours.
+    /// Why an addition has failed, by service. The status forgets a failed addition while others may go on for hours.
     failures: BTreeMap<String, String>,
 }
 
@@ -91,7 +92,8 @@ impl Watch<'_> {
         status.services.iter().filter(|it| self.has(&it.name))
     }
 
-    /// An import that waits for an operator has no progress.
+    /// The plan's operations that are under way.
+    /// An import that waits for an operator reports no progress, and is left out.
     fn operations<'s>(&self, status: &'s ClusterStatus) -> impl Iterator<Item = &'s OperationStatus> {
         status
             .operations

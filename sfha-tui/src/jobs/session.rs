@@ -26,7 +26,8 @@ pub const CHANGE_TIMEOUT: Duration = Duration::from_secs(30);
 /// The daemon gives up earlier: services may take ten minutes.
 pub const MOVE_TIMEOUT: Duration = Duration::from_secs(620);
 
-/// The daemon looks at each file of the folders. Before it applies a config file, it also copies them.
+/// The timeout of a request for which the daemon looks at each file of the folders to replicate. Before it applies a
+/// config file, the daemon also copies these files.
 pub const SURVEY_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
 
 #[derive(Clone)]

@@ -18,7 +18,7 @@ const STATUS_INTERVAL: Duration = Duration::from_millis(50);
 pub const RETRY_TIMEOUT: Duration = Duration::from_secs(2);
 /// systemd calls most units active before their program has read its configuration.
 const SETTLING_TIME: Duration = Duration::from_millis(500);
-/// The end of a container takes longer to reach the status.
+/// A project needs longer to settle, because the exit of a container takes longer to reach the status.
 const PROJECT_SETTLING_TIME: Duration = Duration::from_secs(2);
 /// How long a resource is watched that no node tries to start.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(3);

@@ -51,7 +51,8 @@ pub async fn wait_imported(session: &Session, name: &str, node: &str) -> Result<
     Ok(())
 }
 
-/// After a folder was added. The status only shows it with the next reports of the copies.
+/// Waits until the status shows the precopy of a folder that was just added, which takes the next
+/// reports of the copies.
 pub async fn wait_precopy_begun(session: &Session, name: &str) {
     let begun = Instant::now();
     let is_as_before =

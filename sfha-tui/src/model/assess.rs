@@ -57,7 +57,7 @@ pub fn concerns(status: &ClusterStatus) -> Vec<Concern> {
     found
 }
 
-/// For a reader, with one line for what many services have in common.
+/// Shortens the concerns for a human reader: what many services have in common takes one line.
 pub fn in_short(concerns: &[Concern]) -> Vec<(Tone, String)> {
     repeats::folded(concerns.iter().map(|it| match &it.about {
         About::Service(name) => (Some(name.as_str()), it.tone, it.text.clone()),
@@ -65,7 +65,7 @@ pub fn in_short(concerns: &[Concern]) -> Vec<(Tone, String)> {
     }))
 }
 
-/// What a single further failure would bring about, the worst first, and the operations that have just failed.
+/// Lists what a single further failure would bring about, the worst first, and the operations that have just failed.
 /// Monitoring reports neither.
 pub fn risks(status: &ClusterStatus) -> Vec<String> {
     if status.phase != Phase::Operational {
@@ -113,7 +113,7 @@ pub fn advice(status: &ClusterStatus) -> Option<String> {
     })
 }
 
-/// The node beside which the cluster has only witnesses.
+/// The name of the only node that is not a witness, if the cluster has witnesses and just one such node.
 fn only_server(status: &ClusterStatus) -> Option<&str> {
     let mut servers = status.nodes.iter().filter(|it| !it.witness);
     servers.next().filter(|_| status.nodes.len() > 1 && servers.next().is_none()).map(|it| it.name.as_str())
@@ -357,7 +357,7 @@ fn others(status: &ClusterStatus, found: &mut Vec<Concern>) {
             found.push(Concern { tone, is_critical: false, text, about: about.clone() });
         }
     }
-    // An older daemon lists no operations.
+    // The operations already report a release of data, but an older daemon lists none.
     for (name, nodes) in status.releasing.iter().filter(|_| status.operations.is_empty()) {
         push(
             found,

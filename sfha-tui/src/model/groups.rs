@@ -1,4 +1,4 @@
-//! Many services that go with one VIP, as after `sfha protect`. They are shown as one group, to fit on a screen.
+//! Groups the services that are tied to one VIP, as after `sfha protect`, so that many of them fit on a screen.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,13 +7,13 @@ use sfha_proto::status::{ClusterStatus, ConstraintStatus};
 use crate::text::t;
 use crate::text::words::{self, Tone};
 
-/// Fewer services are shown one by one.
+/// The smallest number of services that is shown as a group. Fewer are shown one by one.
 pub const MIN_SERVICES: usize = 4;
 
 pub struct Group<'a> {
     pub vip: &'a str,
     pub services: Vec<&'a str>,
-    /// The numbers of the constraints that tie them to the VIP.
+    /// The indexes of the constraints that tie the services to the VIP.
     pub constraints: BTreeSet<usize>,
 }
 
@@ -23,7 +23,7 @@ pub fn of(status: &ClusterStatus) -> Vec<Group<'_>> {
         services: Vec::new(),
         constraints: BTreeSet::new(),
     }));
-    // `with` gives a colocation, followed by an order.
+    // The setting `with` appears in the status as a colocation, followed by an order.
     for (number, pair) in status.constraints.windows(2).enumerate() {
         if let [ConstraintStatus::Colocation { resource, with }, ConstraintStatus::Order { first, then }] =
             pair
@@ -46,7 +46,7 @@ pub struct Row<'a> {
     pub state: String,
 }
 
-/// By the number of the constraint. A group has the number of its first one.
+/// Returns the rows of the list, by the index of their constraint. A group takes the index of its first constraint.
 pub fn rows(status: &ClusterStatus) -> BTreeMap<usize, Row<'_>> {
     let rows = status.constraints.iter().enumerate().filter_map(|(number, constraint)| {
         let ((name, rule), (tone, state)) = (words::constraint(constraint)?, words::kept(status, constraint));

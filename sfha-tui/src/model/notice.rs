@@ -14,14 +14,14 @@ use crate::text::{format, happened, t};
 
 const MAX_NAMES: usize = 10;
 
-/// Of one paragraph.
+/// The largest number of lines in one paragraph.
 const MAX_LINES: usize = 5;
 
-/// The first line is the title.
+/// Writes the message for a notice. Its first line is the title.
 pub fn write(notice: &Notice) -> String {
     let (cluster, node) = (notice.status.cluster.as_str(), notice.status.node.as_str());
     let what = words::alerts::troubles(notice.troubles.iter()).join(" / ");
-    // The message may arrive on another day, and in another time zone.
+    // The time has its date and zone, because the message may arrive on another day, and in another time zone.
     let (began, zone) = (Timestamp::from_second(notice.began).unwrap_or_default(), format::zone());
     let time = format!(
         "{} {}",
@@ -51,7 +51,8 @@ pub fn write(notice: &Notice) -> String {
     format!("[{cluster}] {title}\n{}\n", Vec::from_iter(paragraphs).join("\n\n"))
 }
 
-/// Whether the reader has to get up.
+/// The sentence that tells the reader whether to act at once:
+/// the node is cut off, some resources are down, or all are up.
 fn verdict(notice: &Notice) -> String {
     let status = &notice.status;
     let is_intended = |name: &str| {
@@ -65,7 +66,7 @@ fn verdict(notice: &Notice) -> String {
     }
 }
 
-/// The last event of these kinds for each node and resource.
+/// Describes the last event of each of these kinds, for each node and resource.
 fn sentences(notice: &Notice, kinds: &[EventKind]) -> Vec<String> {
     let events = notice.events.iter().filter(|it| kinds.contains(&it.kind));
     let last = BTreeMap::from_iter(events.map(|it| ((it.kind, &it.resource, &it.node), it)));
@@ -94,9 +95,9 @@ fn causes(notice: &Notice) -> Vec<String> {
     }
 }
 
-/// One line for all that went the same way, with the longest interruption.
+/// Describes the moves: one line for all resources that went between the same two nodes, with the longest interruption.
 fn moves(notice: &Notice) -> Vec<String> {
-    // Its report has them.
+    // The moves of a drill are in the drill's own report.
     if notice.troubles.iter().all(|it| matches!(it, Trouble::Drill(_))) {
         return Vec::new();
     }
@@ -167,7 +168,7 @@ fn remedies(notice: &Notice) -> Vec<String> {
     repeats::folded(lines.into_iter()).into_iter().map(|(_, text)| text).collect()
 }
 
-/// The first lines of the status. The daemon's notice lacks the state of the mesh.
+/// The first lines of the present status. The mesh is left out, because the daemon's notice lacks its state.
 fn present(notice: &Notice) -> Vec<String> {
     let mut concerns = assess::concerns(&notice.status);
     concerns.retain(|it| it.about != About::Mesh);

@@ -45,7 +45,7 @@ pub fn text(mesh: &MeshStatus, ip: &str, keys: Option<&Keys>, here: Option<IpAdd
     let nodes = || mesh.peers.iter().filter(|peer| peer.member);
     let heard = || nodes().filter_map(|peer| peer.heard_at.as_ref());
     let ip_of = |endpoint: &String| endpoint.parse::<SocketAddr>().ok().map(|it| it.ip());
-    // A router on the way may have changed the port for one node alone.
+    // Prefer the stored endpoint if a node confirms its address: a router may have changed the port for one node alone.
     let confirmed = mesh.endpoint.as_ref().filter(|stored| heard().any(|at| ip_of(at) == ip_of(stored)));
     // No node hears this one while it is alone or relayed.
     let known = confirmed.or(heard().next()).or(mesh.endpoint.as_ref()).cloned();
@@ -65,7 +65,8 @@ pub fn text(mesh: &MeshStatus, ip: &str, keys: Option<&Keys>, here: Option<IpAdd
     Secret::new(text)
 }
 
-/// This node may reach another one on their LAN, or at a port that a router has opened for this node alone.
+/// The endpoint at which a peer should call `node`: the stored one, unless the node has moved to another public
+/// address. This node may itself reach it on their LAN, or at a port that a router has opened for this node alone.
 fn endpoint_for_peers(node: &PeerStatus) -> Option<&String> {
     let ip_of = |endpoint: &Option<String>| Some(endpoint.as_ref()?.parse::<SocketAddr>().ok()?.ip());
     let both = ip_of(&node.endpoint).zip(ip_of(&node.stored_endpoint));
@@ -73,12 +74,12 @@ fn endpoint_for_peers(node: &PeerStatus) -> Option<&String> {
     node.stored_endpoint.as_ref().filter(|_| !has_moved).or(node.endpoint.as_ref())
 }
 
-/// Names the nodes that a peer on the Internet cannot call. Its packets are not relayed.
+/// Warns of the nodes that a peer on the Internet cannot call. The packets of such a peer are not relayed.
 pub fn hidden_nodes(mesh: &MeshStatus) -> Option<String> {
     let nodes = || mesh.peers.iter().filter(|peer| peer.member);
     let is_local =
         |peer: &PeerStatus| Some(is_private(peer.endpoint.as_ref()?.parse::<SocketAddr>().ok()?.ip()));
-    // In a cluster without a public node, the peer is on the same network.
+    // If no node has a public address, the peer is on the nodes' own network, and reaches their private addresses.
     let has_public = nodes().any(|peer| is_local(peer) == Some(false));
     let hidden = nodes().filter(|peer| peer.behind_nat || (has_public && is_local(peer) == Some(true)));
     let names = Vec::from_iter(hidden.map(|peer| peer.name.as_str()));

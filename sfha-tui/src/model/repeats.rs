@@ -1,4 +1,5 @@
-//! One failure gives each service of a server the same sentence. The status only shows the first one.
+//! Folds repeated sentences.
+//! One failure gives each service of a server the same sentence, and the status only shows the first one.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +10,8 @@ use crate::text::words::Tone;
 /// A sentence, and the service that it is about.
 pub type Line<'a> = (Option<&'a str>, Tone, String);
 
-/// Sentences count as the same if they only differ in the name of their service and in figures.
+/// Replaces many sentences that are alike with the first one and a count. Sentences are alike if they only differ in
+/// the name of their service and in figures.
 pub fn folded<'a>(lines: impl Iterator<Item = Line<'a>>) -> Vec<(Tone, String)> {
     let lines =
         Vec::from_iter(lines.map(|(service, tone, text)| (service.map(|it| shape(&text, it)), tone, text)));

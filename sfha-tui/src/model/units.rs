@@ -48,7 +48,8 @@ impl Units for Systemd {
     }
 }
 
-/// Returns whether the change is on disk. systemd does not sync the links that enable a unit.
+/// Runs `systemctl` with this verb, and returns whether the change is on disk.
+/// systemd itself does not sync the links that enable a unit.
 async fn change_links(verb: &str) -> bool {
     let sync = || File::open("/etc/systemd/system").is_ok_and(|folder| nix::unistd::syncfs(folder).is_ok());
     systemctl(verb).arg("--quiet").status().await.is_ok_and(|status| status.success())

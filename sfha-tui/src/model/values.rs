@@ -135,7 +135,7 @@ pub fn duration(text: &str) -> Result<Duration, String> {
         .ok_or_else(|| t!("value-not-duration"))
 }
 
-/// A timeout of a service. The daemon checks its range, as for a file.
+/// Parses a timeout of a service. The daemon checks its range, as it does for a config file.
 pub fn timeout(text: &str) -> Result<Duration, String> {
     values::duration(text).filter(|span| !span.is_zero()).ok_or_else(|| t!("value-not-timeout"))
 }

@@ -106,7 +106,7 @@ pub fn some_of(mut names: Vec<String>, most: usize) -> String {
     if more > 0 { t!("plan-and-more", names = names, more = more) } else { names }
 }
 
-/// What a node does from now on.
+/// Confirms that a node has become a witness, or has ceased to be one.
 pub fn witness(node: &str, is_witness: bool) -> String {
     if is_witness { t!("done-witness", node = node) } else { t!("done-no-witness", node = node) }
 }

@@ -40,7 +40,7 @@ pub async fn run(global: &Global, task: AlertTask) -> Result<(), Problem> {
     }
 }
 
-/// Other users can see arguments.
+/// Reads the target's URL from the terminal or the standard input. Other users could see it in an argument.
 fn read_url() -> Result<String, Problem> {
     if io::stdin().is_terminal() {
         return ask::secret(&t!("ask-alert-url"));

@@ -16,7 +16,7 @@ use crate::text::words::{Tone, conversion};
 pub async fn rebuild(global: &Global, params: CopyParams) -> Result<(), Problem> {
     let (name, node) = (params.name.as_str(), params.node.as_str());
     let session = session(global);
-    // The daemon refuses an unknown service in its own words.
+    // Ignore an unknown service here: the daemon refuses the rebuild with its own error.
     let before = find(&session, name).await.ok();
     let question = before.as_ref().map(|it| conversion::question(it, node));
     ask::destructive(global, &question.unwrap_or_else(|| t!("ask-rebuild", name = name, node = node)))?;

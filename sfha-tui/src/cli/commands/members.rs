@@ -19,7 +19,7 @@ use crate::text::{paint, t};
 const RETRIES: u32 = 20;
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 
-/// A setting that is `None` stays as it is.
+/// Changes the site of a node, and whether it is a witness. A setting that is `None` stays as it is.
 pub async fn set_node(
     global: &Global,
     node: String,
@@ -49,7 +49,8 @@ pub async fn set_own_site(global: &Global, node: &str, site: Option<&str>) -> Re
     outcome.inspect_err(|_| paint::err(&t!("site-not-set", node = node, site = site)))
 }
 
-/// An older member admits a node without that role. This then fails with the name of that member.
+/// Makes a node that has just joined a witness. A member of an older release admits a node without that role, and this
+/// request then fails with the name of that member.
 pub async fn become_witness(global: &Global, node: &str) -> Result<(), Problem> {
     let params = WitnessParams { node: node.to_owned(), witness: true };
     let outcome = set_after_join(global, method::NODE_SET_WITNESS, &params).await;
@@ -71,7 +72,7 @@ async fn set_after_join(
     set(global, method, params).await
 }
 
-/// Returns whether the setting has changed.
+/// Sends a request that changes a setting, and returns whether the setting has changed.
 async fn set(global: &Global, method: &'static str, params: &impl Serialize) -> Result<bool, Problem> {
     match call(global, method, params, CHANGE_TIMEOUT).await {
         Err(problem) if problem.is(ErrorCode::AlreadySo) => Ok(false),

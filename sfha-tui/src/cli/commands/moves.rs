@@ -93,8 +93,8 @@ async fn move_when_caught_up(global: &Global, params: &FailoverParams) -> Result
     }
 }
 
-/// Waits for a move, with a note if it takes long, and another if a holder's disk is the cause. Also returns the services that
-/// have left such a disk meanwhile.
+/// Waits for a move. Prints a note if the move takes long, and another if a holder's failed disk is the cause. Also
+/// returns the services that have left such a disk meanwhile.
 async fn explained<T>(global: &Global, moving: impl Future<Output = T>) -> (T, Vec<Moved>) {
     let mut moving = std::pin::pin!(moving);
     if let Ok(done) = tokio::time::timeout(PROGRESS_DELAY, &mut moving).await {
@@ -117,7 +117,7 @@ async fn explained<T>(global: &Global, moving: impl Future<Output = T>) -> (T, V
     (done, takeovers)
 }
 
-/// The takeovers that have done what the operator has asked for.
+/// Reports as moves the takeovers that went to the node that the operator named; `None` if there are none.
 fn as_moves(mut moves: Vec<Moved>, params: &FailoverParams, begun: Instant) -> Option<FailoverDone> {
     moves.retain(|it| params.to.as_ref() == Some(&it.to));
     Some(FailoverDone {
@@ -129,7 +129,8 @@ fn as_moves(mut moves: Vec<Moved>, params: &FailoverParams, begun: Instant) -> O
     })
 }
 
-/// A service leaves the failed disk of its `holder` without a last snapshot, also if an operator has asked for the move.
+/// Returns warnings if the disk of the service's `holder` has failed. A service leaves such a disk without a last
+/// snapshot, even if an operator has asked for the move.
 fn failed_disk(service: &ServiceStatus, holder: Option<&str>) -> Vec<words::Sentence> {
     let has_failed = |copy: &&CopyStatus| {
         holder == Some(&copy.node)
@@ -154,7 +155,7 @@ async fn with_remains(global: &Global, problem: Problem) -> Problem {
     Problem { next: next.or(problem.next), ..problem }
 }
 
-/// Says so if the node that the operator has named is offline.
+/// Adds a hint to the problem if the node that the operator has named is offline.
 async fn with_absence(global: &Global, problem: Problem, params: &FailoverParams) -> Problem {
     let nodes = status(global).await.map(|status| status.nodes).unwrap_or_default();
     let absent = nodes.iter().find(|it| params.to.as_ref() == Some(&it.name) && !it.online);

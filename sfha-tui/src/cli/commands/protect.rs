@@ -30,11 +30,11 @@ pub async fn run(global: &Global, args: ProtectArgs) -> Result<(), Problem> {
         plan.dry_run = args.dry_run;
         return show(global, &versioned(plan), |_, paint| paint.lines(&lines));
     }
-    // Scripts get the warnings, too, on the error output.
+    // With `--json`, the warnings are still printed, on the standard error.
     lines.into_iter().filter(|(tone, _)| !global.json || *tone >= Tone::Warn).for_each(note);
     if asks {
         ask::confirm(global, &t!("ask-protect"))?;
-        // The answer is about these projects and this address.
+        // The operator has confirmed exactly these projects and this address, so the request names them.
         params.folders = plan.services.iter().filter_map(|it| it.project.clone()).collect();
         params.address = plan.vip.clone().filter(|it| it.new).map(|it| it.address);
         let begun = server::request(session, &ProtectParams { dry_run: false, ..params }).await?;
@@ -44,7 +44,7 @@ pub async fn run(global: &Global, args: ProtectArgs) -> Result<(), Problem> {
     show(global, &versioned(plan), |_, paint| paint.lines(&lines))
 }
 
-/// Links stay, because Compose knows a project by the path from which it was started.
+/// Makes paths absolute without resolving links, because Compose knows a project by the path from which it was started.
 fn absolute(paths: Vec<PathBuf>) -> Vec<String> {
     let whole = |path: PathBuf| PathBuf::from_iter(std::path::absolute(&path).unwrap_or(path).components());
     paths.into_iter().map(|it| whole(it).display().to_string()).collect()

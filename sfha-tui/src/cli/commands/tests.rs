@@ -19,7 +19,7 @@ fn lines(of: &Command, before: &str, into: &mut Vec<String>) {
             let long = if arg.is_last_set() { "-- " } else { &long };
             line.push_str(&format!(" {long}{}", example(arg)));
         }
-        // It needs one of several options.
+        // `node set` needs one of several options.
         line.extend(line.ends_with("node set some-node").then_some(" --witness"));
         into.push(line);
     }

@@ -67,7 +67,8 @@ async fn restore(global: &Global, params: SnapshotParams) -> Result<(), Problem>
     show_done(global, &volumes::restore(session, &params).await?)
 }
 
-/// A backup of a copy that is not up to date would look like any other.
+/// Runs a program on a snapshot of this node's copy.
+/// A copy that is not up to date is refused, because its backup would look like any other.
 async fn run_program(global: &Global, name: &str, command: Vec<OsString>) -> Result<(), Problem> {
     let status = status(global).await?;
     let service = status.services.iter().find(|it| it.name == name && !it.folders.is_empty());
@@ -93,7 +94,7 @@ async fn run_program(global: &Global, name: &str, command: Vec<OsString>) -> Res
     Err(programs::daemon(&[["volume-run", name, "--"].map(OsString::from).into(), command].concat()))
 }
 
-/// What `sfhad` has to say if it cannot run the program.
+/// The error that `sfhad` asks `sfha` to print if it cannot run the program on a snapshot.
 pub fn no_snapshot(problem: &DriverProblem) -> Problem {
     Problem::local(
         "volume-failed",

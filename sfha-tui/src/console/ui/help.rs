@@ -62,7 +62,7 @@ pub fn lines(app: &App) -> Vec<Line<'static>> {
             Span::styled(place, theme::dim(app)),
         ]));
     }
-    // A key may have another rank in some views.
+    // A key with another rank in some views has several bindings, but gets one line.
     lines.dedup();
     lines.push(title(t!("help-marks")));
     for (tone, text) in

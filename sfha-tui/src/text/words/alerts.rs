@@ -10,7 +10,7 @@ use crate::text::t;
 
 const MAX_NAMES: usize = 3;
 
-/// One phrase for each kind, the most urgent first.
+/// Returns one phrase for each kind of trouble, the most urgent first.
 pub fn troubles<'a>(all: impl Iterator<Item = &'a Trouble>) -> Vec<String> {
     let (mut kinds, mut names) = (Vec::new(), BTreeMap::<_, Vec<String>>::new());
     for trouble in all {

@@ -36,12 +36,12 @@ pub fn advice(service: &ServiceStatus) -> Option<String> {
     Some(format!("{} {step}", t!("volume-outdated-layout", nodes = nodes)))
 }
 
-/// Whether a rebuild is meant to convert that node's copy. The daemon refuses to rebuild a primary.
+/// Whether a rebuild is meant to convert the copy on `node`. The daemon refuses to rebuild a primary.
 pub fn is_due(service: &ServiceStatus, node: &str) -> bool {
     outdated_copy(service, node).is_some_and(|it| it.state != CopyState::Primary)
 }
 
-/// What the operator confirms before a rebuild of that node's copy.
+/// The question that the operator confirms before the copy on `node` is rebuilt.
 pub fn question(service: &ServiceStatus, node: &str) -> String {
     let name = service.name.as_str();
     match outdated_copy(service, node).filter(|_| is_due(service, node)).map(|it| obstacle(service, it)) {
@@ -77,7 +77,7 @@ mod tests {
     }
     use Layout::{New, Old, OldWithKept, OldWithoutRoom};
 
-    /// The primary is `a`.
+    /// A service with copies of these layouts on the nodes `a`, `b` and `c`. The primary is `a`.
     fn service(layouts: [Layout; 3]) -> ServiceStatus {
         let copy = |(node, layout): (&str, Layout)| {
             let volume = VolumeStatus {

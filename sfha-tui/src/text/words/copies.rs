@@ -17,7 +17,7 @@ pub fn problem(problem: &DriverProblem) -> String {
     t!("driver-problem", problem = visible(code.as_str()), names = visible(names))
 }
 
-/// The problem of a copy, without what it is about.
+/// The code of a copy's problem, without its detail, such as a path.
 pub fn problem_code(copy: &CopyStatus) -> Option<DriverProblem> {
     copy.problem.as_ref().map(|it| it.parts().0)
 }
@@ -106,7 +106,7 @@ pub fn folder_users(all: &[FolderUsers]) -> Vec<(Tone, String)> {
     lines.flatten().map(|text| (Tone::Warn, text)).collect()
 }
 
-/// What the volume writes on the node where that is most, and how to lower it.
+/// Says how much the volume writes per day on the node where it writes most, and how to lower that amount.
 pub fn wear(service: &ServiceStatus) -> Option<String> {
     let most = service
         .copies
@@ -202,7 +202,7 @@ pub fn advice(service: &ServiceStatus) -> Vec<(Tone, String)> {
                 t!("volume-from-backup", name = name, paths = visible(&service.folders.join(", "))),
             )];
         }
-        // Before the first copy, no node could take over with any loss.
+        // Before the first copy exists, no node could take over, even if a loss of data were accepted.
         let has_data = |copy: &CopyStatus| {
             copy.state != CopyState::Unknown && copy.problem != Some(DriverProblem::Incomplete)
         };

@@ -18,7 +18,7 @@ fn group(trial: &Trial) -> String {
     some_of(trial.resources.clone(), 2 * MAX_NAMES)
 }
 
-/// The `history` tells how long the last move of each group took.
+/// Describes the planned trials. The `history` tells how long the last planned move of each group took.
 pub fn plan(trials: &[Trial], history: &[HistoryEvent]) -> Vec<Sentence> {
     let is_planned = |event: &HistoryEvent| {
         history.iter().any(|it| {
@@ -89,10 +89,11 @@ pub fn outcome(trial: &Trial) -> Sentence {
     }
 }
 
-/// One line for each node that may have to take some of these services over: the oldest proof, and the services without one.
+/// Returns one line for each node that may have to take over some of these services. The line gives the node's oldest
+/// proof, and the services that have none there.
 pub fn proofs(services: &[ServiceStatus], now: Timestamp) -> Vec<String> {
     let mut by_node = BTreeMap::<&str, Vec<&ServiceStatus>>::new();
-    // An older daemon knows no proofs.
+    // Skip services without any proof: an older daemon reports none.
     for service in services.iter().filter(|it| !it.proven_on.is_empty()) {
         let is_meant = |it: &&sfha_proto::readiness::NotReady| {
             !it.reason.is_expected() || it.reason == Obstacle::Standby

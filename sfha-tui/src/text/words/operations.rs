@@ -23,7 +23,7 @@ pub fn progress(operation: &OperationStatus) -> String {
     ) + &transfer(operation.transfer.unwrap_or_default())
 }
 
-/// A sentence to append; empty as long as there is no rate.
+/// Describes the progress of a transfer, as a sentence to append to another. The text is empty until a rate is known.
 pub fn transfer(Transfer { bytes, total_bytes, elapsed_ms }: Transfer) -> String {
     let Some(rate @ 1..) = bytes.saturating_mul(1000).checked_div(elapsed_ms) else { return String::new() };
     let time = format::span(total_bytes.saturating_sub(bytes) / rate + 1);
@@ -34,7 +34,7 @@ pub fn transfer(Transfer { bytes, total_bytes, elapsed_ms }: Transfer) -> String
     )
 }
 
-/// `None` unless it has failed.
+/// Says why an operation has failed; `None` if it has not.
 pub fn failure(operation: &OperationStatus) -> Option<String> {
     let text = failed(
         operation.kind.as_str(),

@@ -4,7 +4,7 @@ use sfha_proto::status::ProjectFailure;
 
 use crate::text::t;
 
-/// Translates sfha's own parts of a reason. The words of Docker stay.
+/// Translates the parts of a reason that sfha has written. Docker's own words stay as they are.
 pub fn reason(text: &str) -> String {
     let part = |part: &str| match part.into() {
         ProjectFailure::NoDocker => t!("project-no-docker"),

@@ -132,7 +132,8 @@ pub fn hindered<'a>(resources: impl Iterator<Item = Readiness<'a>>) -> Vec<Hinde
     all
 }
 
-/// If the same nodes lack many things of one kind, such as the image of each project, only the first is named.
+/// Like `hindered`, but shorter: if the same nodes lack many things of one kind, such as the image of each project,
+/// only the first thing is named.
 pub fn hindered_in_short<'a>(resources: impl Iterator<Item = Readiness<'a>>) -> Vec<Hindered<'a>> {
     let (all, mut short) = (hindered(resources), Vec::new());
     for alike in all.chunk_by(|a, b| (a.reason, &a.nodes) == (b.reason, &b.nodes)) {

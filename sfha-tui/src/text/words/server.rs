@@ -60,7 +60,7 @@ fn service(service: &PlannedService, plan: &ProtectPlan) -> String {
     }
 }
 
-/// One sentence for each kind.
+/// Names what the plan leaves behind on this server, in one sentence for each kind of thing.
 fn left_behind(plan: &ProtectPlan) -> Vec<Sentence> {
     let mut all = Vec::from_iter(&plan.left_behind);
     all.sort_by_key(|it| (it.kind != LeftKind::Data, it.kind.as_str(), &it.name, &it.service));

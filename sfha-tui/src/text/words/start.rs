@@ -11,7 +11,7 @@ use crate::text::t;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Start {
     Active(String),
-    /// It runs, but one of its containers does not work.
+    /// The service runs, but one of its containers does not work.
     Degraded(String),
     /// A node is starting it.
     UnderWay(String),

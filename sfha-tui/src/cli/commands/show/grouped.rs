@@ -11,7 +11,8 @@ use crate::text::paint::Paint;
 use crate::text::t;
 use crate::text::words::{self, Tone};
 
-/// The services of a group that are in the same state share one line. Their problems are in the first lines of the status.
+/// Renders the services. Services of one group that are in the same state share one line. Their problems appear in the
+/// first lines of the status.
 pub fn services(status: &ClusterStatus, paint: Paint) -> String {
     let (mut text, mut rest) = (String::new(), status.clone());
     for group in groups::of(status) {
@@ -53,7 +54,7 @@ fn lines(status: &ClusterStatus, vip: &str, alike: &[ServiceStatus]) -> Vec<(Ton
     lines
 }
 
-/// The checks of grouped services that pass are only counted.
+/// Renders the health checks. Passing checks of grouped services are counted instead of listed.
 pub fn health(status: &ClusterStatus, paint: Paint) -> String {
     let members = Vec::from_iter(groups::of(status).into_iter().flat_map(|it| it.services));
     let is_counted = |it: &HealthStatus| {

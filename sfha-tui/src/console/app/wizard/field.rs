@@ -52,7 +52,7 @@ pub enum Name {
     Async,
     /// The node of a copy.
     Node,
-    /// Plain settings, by their key in `config.yml`.
+    /// This variant and the next two are plain settings, named by their key in `config.yml`.
     Count(&'static str),
     Duration(&'static str),
     Flag(&'static str),
@@ -153,7 +153,7 @@ impl std::fmt::Debug for Field {
 }
 
 impl Field {
-    /// Whether the daemon's error names this setting, or quotes its answer.
+    /// Whether the daemon's error names this field's setting, or quotes the value that was entered in it.
     pub(super) fn is_refused_by(&self, problem: &super::Problem) -> bool {
         let detail = |key: &str| problem.details.get(key).and_then(|it| it.as_str());
         let is_named = matches!(

@@ -46,7 +46,7 @@ pub fn resource(app: &App, wizard: &Wizard, name: &str) -> Vec<Sentence> {
     with_verdict(app, wizard, lines.iter().map(|(tone, _)| *tone).max(), lines)
 }
 
-/// The same for a whole server, for which only the concerns of the cluster count.
+/// The verdict after a change to a whole server, followed by the concerns of the cluster, which alone decide it.
 pub fn cluster(app: &App, wizard: &Wizard) -> Vec<Sentence> {
     let Some(status) = app.feed.cluster() else { return vec![(Tone::Warn, t!("notice-no-link"))] };
     let lines = assess::in_short(&assess::concerns(status));

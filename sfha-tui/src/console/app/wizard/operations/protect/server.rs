@@ -1,14 +1,14 @@
-//! The first choice of that wizard on a server with several projects: all of them together.
+//! The first choice of the wizard "Protect" on a server with several projects: protect all of them together.
 
 use sfha_core::config::ServiceKind;
 use sfha_proto::protect::ProtectParams;
 
 use super::*;
 
-/// No unit is spelled like this.
+/// The value of this choice, which cannot be mistaken for the name of a unit.
 pub const ALL: &str = "all:projects";
 
-/// It is also offered for one new project beside those that are protected already.
+/// Offers the choice if several new projects run, or if one runs beside several that are already protected.
 pub fn choice(app: &App) -> Option<Choice> {
     let status = app.feed.status.as_ref().filter(|it| it.nodes.len() >= MIN_NODES && !app.demo)?;
     let found = app.wizards.loaded.found.candidates.iter();
@@ -33,7 +33,7 @@ pub fn fields(app: &App) -> Vec<Field> {
     ]
 }
 
-/// `None` if the operator has chosen a single service.
+/// The job that protects all projects; `None` if the operator has chosen a single service.
 pub fn job(wizard: &Wizard, dry_run: bool) -> Option<Job> {
     is_chosen(wizard).then(|| {
         Job::ProtectServer(ProtectParams {
