@@ -1,4 +1,3 @@
-
 use super::*;
 use sfha_proto::mesh::LinkStatus;
 use sfha_proto::status::Lacking;
