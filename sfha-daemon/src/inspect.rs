@@ -43,7 +43,7 @@ pub(crate) enum Task {
 
 impl Task {
     pub(crate) async fn run<T: DeserializeOwned>(&self, systemd: &Systemd) -> Result<T, Failure> {
-        match timeout(TIMEOUT, self.in_process(systemd)).await {
+        match timeout(TIMEOUT, self.in_subprocess(systemd)).await {
             Ok(outcome) => outcome.map_err(|error| crate::error::internal("sfhad inspect", &*error)),
             Err(_) => Err(Failure::new(ErrorCode::TimedOut)
                 .with("what", "inspect")
@@ -51,7 +51,7 @@ impl Task {
         }
     }
 
-    async fn in_process<T: DeserializeOwned>(&self, systemd: &Systemd) -> Result<T> {
+    async fn in_subprocess<T: DeserializeOwned>(&self, systemd: &Systemd) -> Result<T> {
         let _turn = TURNS.acquire().await?;
         let (own, other) = UnixStream::pair()?;
         let _process = if let Self::Find(_) = self {

@@ -207,7 +207,7 @@ impl Runner {
     /// Takes the result of the last order. A failure that leaves the outcome unknown is ignored, so the order is given
     /// again for as long as its step allows.
     pub fn answered(&mut self, result: Result<(), Failure>) {
-        if !result.as_ref().is_err_and(may_pass) {
+        if !result.as_ref().is_err_and(is_transient) {
             self.answer = Some(result);
         }
     }
@@ -237,7 +237,7 @@ fn undo(state: &ClusterState, name: &str, task: &Task) -> Option<Command> {
 
 /// Whether the failure says nothing about the order itself:
 /// a node or the group was in trouble, or another change came first.
-fn may_pass(failure: &Failure) -> bool {
+fn is_transient(failure: &Failure) -> bool {
     use ErrorCode::{
         AlreadySo, ConfigChanged, FileWrite, Maintenance, NoDaemon, NoQuorum, Synchronising, TimedOut,
         Unreachable,

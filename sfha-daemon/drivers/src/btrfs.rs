@@ -67,7 +67,7 @@ pub fn set_access(subvolume: &Path, access: Access) -> io::Result<()> {
 }
 
 /// Syncs the file system, and has btrfs free the room of deleted snapshots at once instead of within half a minute.
-pub fn clean(path: &Path) -> io::Result<()> {
+pub fn sync_and_reclaim(path: &Path) -> io::Result<()> {
     call(path, BTRFS_IOC_SYNC, |_| {})
 }
 

@@ -132,7 +132,7 @@ pub async fn grow_volume(runtime: &Runtime, params: GrowParams) -> Result<(), Fa
 }
 
 pub async fn restart_service(runtime: &Runtime, params: NameParams) -> Result<(), Failure> {
-    announce_start(runtime, &params.name).await?;
+    approve_start(runtime, &params.name).await?;
     // An operator who has corrected a mistake repeats the restart, so a failed service without a holder is cleaned up.
     // A service with remains is not: a restart must never confirm a stop that has failed.
     let is_down = |it: &ServiceStatus| {
@@ -149,13 +149,13 @@ pub async fn restart_service(runtime: &Runtime, params: NameParams) -> Result<()
 
 pub async fn start_service(runtime: &Runtime, params: NameParams) -> Result<(), Failure> {
     if runtime.core.state().stopped.contains(&params.name) {
-        announce_start(runtime, &params.name).await?;
+        approve_start(runtime, &params.name).await?;
     }
     runtime.core.propose(Command::SetStopped { name: params.name, stopped: false }).await
 }
 
 /// Asks each node on which an operator can edit the project to check and approve its files before a start.
-pub async fn announce_start(runtime: &Runtime, name: &str) -> Result<(), Failure> {
+pub async fn approve_start(runtime: &Runtime, name: &str) -> Result<(), Failure> {
     let (state, mut nodes) = (runtime.core.state(), runtime.status().nodes);
     let is_project = state.services.get(name).is_some_and(|it| Project::of(&it.unit).is_some());
     nodes.retain(|node| {

@@ -141,7 +141,7 @@ impl Pump {
         let (mut plain, mut encrypted, mut has_ended) =
             (vec![DATA; 1 + window::MAX_PIECE], vec![0; MAX_NOISE_BYTES], false);
         loop {
-            let (is_owed, room, is_over) = {
+            let (must_acknowledge, room, is_over) = {
                 let flow = lock(&self.flow);
                 (
                     flow.owed > 0,
@@ -149,7 +149,7 @@ impl Pump {
                     has_ended && flow.has_other_ended && flow.window.is_empty(),
                 )
             };
-            let message = if is_owed {
+            let message = if must_acknowledge {
                 lock(&self.flow).owed -= 1;
                 &[ACKNOWLEDGED]
             } else if is_over {

@@ -46,7 +46,7 @@ pub async fn plan(session: &Session, params: &ServiceAddParams) -> Result<Vec<Se
 }
 
 pub async fn add(session: &Session, params: &ServiceAddParams) -> Result<(), Problem> {
-    if params.replicate.is_some() && operation::are_known(session).await {
+    if params.replicate.is_some() && operation::is_supported(session).await {
         let addition = AdditionParams { service: params.clone(), vip: None };
         return operation::run(session, method::OPERATION_ADD, &params.name, &addition, |_| {}).await;
     }

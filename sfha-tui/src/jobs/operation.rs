@@ -21,7 +21,7 @@ const ABSENCE_TIMEOUT: Duration = Duration::from_secs(45);
 
 /// Whether the daemon supports operations.
 /// An older one does not, and stops an application for the whole copy of its files.
-pub async fn are_known(session: &Session) -> bool {
+pub async fn is_supported(session: &Session) -> bool {
     session.check_version("", Feature::Operations).await.is_ok()
 }
 

@@ -34,7 +34,7 @@ pub async fn run(session: &Session, name: &str) -> Result<Vec<Sentence>, Problem
     let (mut service, mut resumes) = (session.status().await.ok().and_then(|it| find(&it)), false);
     let has_volume = service.as_ref().is_some_and(|it| !it.folders.is_empty());
     let is_project = service.as_ref().is_some_and(|it| ServiceKind::of(&it.unit).project().is_some());
-    if (has_volume || is_project) && operation::are_known(session).await {
+    if (has_volume || is_project) && operation::is_supported(session).await {
         let watch = |status: &ClusterStatus| {
             // Keep the latest status of the service, which may move during a long precopy.
             service = find(status).or(service.take());
@@ -141,7 +141,8 @@ async fn wait_released(
     has_volume: bool,
 ) -> Result<Option<Sentence>, Problem> {
     let (name, limit) = (params.name.as_str(), if has_volume { MOVE_TIMEOUT } else { DATABASE_TIMEOUT });
-    let (mut hopeful, mut asked, mut shown, mut has_begun) = (Instant::now(), Instant::now(), None, false);
+    let (mut last_progress, mut asked, mut shown, mut has_begun) =
+        (Instant::now(), Instant::now(), None, false);
     loop {
         let status = session.status().await?;
         let Some(left) = status.releasing.get(name) else {
@@ -168,10 +169,10 @@ async fn wait_released(
                     let next = t!("releasing-failed", node = node, problem = words::copies::problem(problem));
                     return Err(Problem::local("not-released", 1, text, Some(next)));
                 }
-                hopeful = if release.is_copying { asked } else { hopeful };
+                last_progress = if release.is_copying { asked } else { last_progress };
             }
         }
-        if hopeful.elapsed() > limit {
+        if last_progress.elapsed() > limit {
             return Err(Problem::local("not-released", 1, text, Some(t!("releasing-next"))));
         }
         sleep(STATUS_INTERVAL).await;

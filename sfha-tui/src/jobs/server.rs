@@ -34,11 +34,11 @@ pub async fn follow(session: &Session, plan: &ProtectPlan) -> Result<Vec<Sentenc
         return Ok(Vec::new());
     }
     session.progress(Tone::Dim, t!("operation-goes-on"));
-    let (mut watch, mut shown, mut hopeful) =
+    let (mut watch, mut shown, mut last_progress) =
         (Watch { plan, failures: BTreeMap::new() }, String::new(), Instant::now());
     loop {
         sleep(STATUS_DELAY).await;
-        let is_late = hopeful.elapsed() > IDLE_TIMEOUT;
+        let is_late = last_progress.elapsed() > IDLE_TIMEOUT;
         let status = match session.status().await {
             Ok(status) if status.phase == Phase::Operational || is_late => status,
             Err(problem) if is_late => return Err(problem),
@@ -50,7 +50,7 @@ pub async fn follow(session: &Session, plan: &ProtectPlan) -> Result<Vec<Sentenc
             return watch.outcome(&status);
         }
         if watch.operations(&status).next().is_some() || watch.services(&status).any(is_busy) {
-            hopeful = Instant::now();
+            last_progress = Instant::now();
         }
         let step = watch
             .operations(&status)

@@ -54,7 +54,7 @@ impl Writer<'_> {
                 discard::subvolume(&self.locate(subvolume), reason)
                     .inspect_err(|error| eprintln!("{error:#}"))?;
             }
-            Step::Reclaim => btrfs::clean(top)?,
+            Step::Reclaim => btrfs::sync_and_reclaim(top)?,
             Step::SetLiveWritable(is_writable) => btrfs::set_access(&self.live(), access(is_writable))?,
             Step::CopyFolder { from: from @ Subvolume::Import, folder } => {
                 let to = folders::inside(&self.live(), folder);

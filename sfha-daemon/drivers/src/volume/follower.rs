@@ -133,7 +133,7 @@ pub fn rebuild(store: &Store, source: Source, replace: bool, progress: &dyn Fn(u
         let (is_full, was_plain) = (offer.parent.is_none(), wants_plain(store));
         match take(store, &mut link, source, offer, progress) {
             Err(error) if is_full || !is_rejected(&error) => return Err(error),
-            Err(error) if was_plain => return copy::give_up_parents(&store.writer()).and(Err(error)),
+            Err(error) if was_plain => return copy::mark_damaged(&store.writer()).and(Err(error)),
             Err(_) => link = source.connect(store)?,
             Ok(()) => return Ok(Rebuilt::Done),
         }
@@ -237,7 +237,7 @@ impl Shared {
             if let Err(error) = take(store, &mut link, source, offer, &|_| {}) {
                 *failures += u32::from(problem(&error) != NotConnected);
                 if *failures >= MAX_FAILURES && is_rejected(&error) && was_plain {
-                    copy::give_up_parents(&store.writer())?;
+                    copy::mark_damaged(&store.writer())?;
                 }
                 return Err(error);
             }

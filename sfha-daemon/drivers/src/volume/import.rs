@@ -101,7 +101,7 @@ impl Store {
         let (first, state) = (self.top().join(IMPORT), self.state());
         if first.exists() {
             discard::subvolume(&first, Reason::Scratch)?;
-            btrfs::clean(self.top())?;
+            btrfs::sync_and_reclaim(self.top())?;
         }
         if state.live == Live::Open {
             discard::files(&self.locate(&Subvolume::Import), Reason::Scratch)
@@ -196,7 +196,7 @@ impl Writer<'_> {
         if self.top().join(PREVIEW).exists() {
             cleanup::mount_folders(self)?;
             discard::subvolume(&self.top().join(PREVIEW), Reason::Scratch)?;
-            btrfs::clean(self.top())?;
+            btrfs::sync_and_reclaim(self.top())?;
         }
         Ok(())
     }

@@ -97,6 +97,6 @@ pub fn lend<T>(top: &Path, mut work: impl FnMut() -> Result<T>) -> Result<T> {
             return outcome;
         }
         parts(top).filter(|it| it.exists()).last().map_or(Ok(()), |it| system::remove(&it))?;
-        btrfs::clean(top)?;
+        btrfs::sync_and_reclaim(top)?;
     }
 }

@@ -96,9 +96,9 @@ fn give_up_snapshots(store: &Store) -> Result<()> {
 
 /// Waits until btrfs has freed the room of deleted snapshots, which it does in the background.
 fn wait_reclaimed(store: &Store) -> Result<()> {
-    btrfs::clean(store.top())?;
+    btrfs::sync_and_reclaim(store.top())?;
     // The wait is limited: it would never end while a program is still in a deleted snapshot, and giving up other
     // snapshots may free room in the meantime.
     let _ = output_within(Command::new("btrfs").args(["subvolume", "sync"]).arg(store.top()), "", MAX_PAUSE);
-    Ok(btrfs::clean(store.top())?)
+    Ok(btrfs::sync_and_reclaim(store.top())?)
 }

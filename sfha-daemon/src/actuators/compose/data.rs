@@ -182,7 +182,7 @@ pub async fn stores(model: &Model, info: &Info, replicated: &[String]) -> io::Re
     let resolve = move || {
         let table = mounts::table();
         let real = |path: String| {
-            let link = links.iter().find(|it| it.own == path && it.has_room());
+            let link = links.iter().find(|it| it.own == path && it.hides_nothing());
             mounts::resolved(link.map_or(&path, |it| &it.replicated))
         };
         let local = |Store { kind, path }| match kind {

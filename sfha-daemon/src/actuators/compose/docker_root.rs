@@ -36,7 +36,7 @@ pub async fn missing_links(model: &Model, info: &Info, replicated: &[String]) ->
 
 impl Link {
     /// Whether the link's place is free or an empty folder, so that the link would hide nothing. This function blocks.
-    pub fn has_room(&self) -> bool {
+    pub fn hides_nothing(&self) -> bool {
         match fs::symlink_metadata(&self.own) {
             Ok(found) => found.is_dir() && fs::read_dir(&self.own).is_ok_and(|mut it| it.next().is_none()),
             Err(error) => error.kind() == ErrorKind::NotFound,
@@ -68,13 +68,13 @@ mod tests {
         let replicated = ["there/volumes/db/_data", "there/volumes/other/_data"].map(at);
         let missing = async || missing_links(&model, &info, &replicated).await.unwrap();
         let [link] = &missing().await[..] else { panic!("one link is missing") };
-        assert!(link.has_room());
+        assert!(link.hides_nothing());
 
         let old = at("here/volumes/db/_data/old");
         [&old, &replicated[0]].into_iter().for_each(|it| fs::create_dir_all(it).unwrap());
-        assert!(!link.has_room() && link.create().is_err());
+        assert!(!link.hides_nothing() && link.create().is_err());
         fs::remove_dir(old).unwrap();
-        assert!(link.has_room());
+        assert!(link.hides_nothing());
         link.create().unwrap();
         assert!(missing().await.is_empty());
     }

@@ -81,7 +81,8 @@ impl Candidate<'_> {
     /// Finds a replicated folder that this node's Docker cannot be made to use.
     async fn misplaced(&self) -> io::Result<Option<String>> {
         let links = docker_root::missing_links(self.model, self.info, self.replicated).await?;
-        let blocked = tokio::task::spawn_blocking(|| links.into_iter().find(|it| !it.has_room())).await?;
+        let blocked =
+            tokio::task::spawn_blocking(|| links.into_iter().find(|it| !it.hides_nothing())).await?;
         Ok(blocked.map(|it| it.replicated).or_else(|| data::misplaced(self.stores, self.replicated).cloned()))
     }
 

@@ -149,7 +149,7 @@ async fn restore(runtime: &Runtime, node: NodeId, name: &str, snapshot: String) 
     runtime.core.clean_up(name.to_owned()).await?;
     volume_requests::restore_on(runtime, node, name, snapshot).await?;
     // The files are already replaced, so the restore goes on even if this check fails.
-    if let Err(failure) = cluster_requests::announce_start(runtime, name).await {
+    if let Err(failure) = cluster_requests::approve_start(runtime, name).await {
         warn!(service = name, %failure, "the restored project would be refused at an operator's start");
     }
     Ok(())

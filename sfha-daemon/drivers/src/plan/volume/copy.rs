@@ -110,6 +110,6 @@ pub fn abandon(disk: &impl Disk, problem: &DriverProblem) -> Result<()> {
 }
 
 /// Marks the copy as damaged, so that the next rebuild takes a full copy. The old data stays until that has arrived.
-pub fn give_up_parents(disk: &impl Disk) -> Result<()> {
+pub fn mark_damaged(disk: &impl Disk) -> Result<()> {
     save(disk, |state| state.damaged = state.newest().map(|it| it.label()))
 }

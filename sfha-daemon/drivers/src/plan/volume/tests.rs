@@ -74,7 +74,7 @@ impl Story {
                 self.order(any, &Order::MakeRoom);
             }
             28 if world.source.is_none() => world.add_folder(),
-            29 => copy::give_up_parents(&world.nodes[copy]).unwrap(),
+            29 => copy::mark_damaged(&world.nodes[copy]).unwrap(),
             30 if let Some(name) = random.choice(world.nodes[any].kept_names()) => {
                 self.order(any, &Order::Forget(name))
             }
