@@ -4,7 +4,7 @@
 //!  /var/lib/sfha-volumes/NAME.img    a btrfs, mounted on NAME/
 //!    live/srv/wiki                   of the last primary; mounted on /srv/wiki, and writable while it leads
 //!    snapshots/TIME-NUMBER-ERA       read-only; complete only if state.json names it
-//!    kept/kept-TIME-NUMBER           what the primary lacks; only an operator deletes it
+//!    kept/kept-TIME-NUMBER-ERA       what the primary lacks; only an operator deletes it
 //!    kept-TIME-NUMBER-open-files     the same, for a `live` in which another program has kept a file open
 //!    import, preview                 folders on their way in, and what their paths show meanwhile
 //!    live/sfha-import                the same for an added folder, which then only has to be renamed

@@ -62,7 +62,7 @@ pub fn sync_parent(path: &Path) -> io::Result<()> {
 }
 
 /// Syncs the whole file system that contains `folder`, after another program has changed unknown files in it. This can
-/// take seconds, so it is for one-shot commands.
+/// take seconds, so it must not run on the event loop.
 ///
 /// # Errors
 /// The folder cannot be opened, or its file system cannot be synced.

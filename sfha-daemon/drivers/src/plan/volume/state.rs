@@ -96,7 +96,8 @@ pub struct Version {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Live {
-    /// `live` holds no unsnapshotted data and may be deleted.
+    /// The service has left no unsnapshotted data in `live`. Other programs may have, so `live` is examined
+    /// before it is deleted.
     #[default]
     Unused,
     /// It may have more than the newest snapshot.
