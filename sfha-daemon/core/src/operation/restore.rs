@@ -81,10 +81,12 @@ impl Runner {
                 );
             }
             Step::Replicate { position } => {
-                // A copy in sync always counts, because it could take over with the earlier files. Any other copy only
-                // gets some time to rejoin.
+                // Only the copies in sync count, because one of them would take over with the earlier files. If there
+                // is none, the other copies get some time to rejoin.
+                let has_successor = record.in_sync.iter().any(|node| *node != task.node);
+                let may_rejoin = !has_successor && facts.elapsed < TROUBLE_TIMEOUT;
                 let counts = |(node, reached): &(NodeId, Option<u64>)| {
-                    record.in_sync.contains(node) || (reached.is_some() && facts.elapsed < TROUBLE_TIMEOUT)
+                    record.in_sync.contains(node) || (reached.is_some() && may_rejoin)
                 };
                 let others = facts.state.data_nodes(facts.name).filter(|node| *node != task.node);
                 let others = others.map(|node| (node, facts.copy(node).and_then(|copy| copy.position)));

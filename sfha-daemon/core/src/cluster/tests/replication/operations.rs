@@ -289,6 +289,23 @@ fn a_restore_waits_for_the_stop_and_for_a_copy_and_is_then_forgotten() {
 }
 
 #[test]
+fn a_restore_is_not_done_while_only_a_copy_that_cannot_take_over_has_the_files() {
+    let mut service = application("/srv/a");
+    service.replicas.as_mut().unwrap().async_nodes = vec!["n3".into()];
+    let mut scene = Scene { are_copies_fed: false, ..Scene::restore_in(lab(service)) };
+    // A copy stays in sync if it has started before the application.
+    scene.lab.slow.insert((2, Slow::Start));
+    scene.run(10);
+    scene.lab.finish(Slow::Start, Ok(()));
+    scene.lab.copies.of(3).number = RESTORED;
+    scene.run(10);
+    assert_eq!(scene.core().state().copies["db"].in_sync, [1, 2].into());
+    assert_eq!((scene.steps.last().unwrap().as_str(), scene.shown().has_ended()), ("replicate", false));
+    scene.lab.copies.of(1).number = RESTORED;
+    assert_eq!(scene.end(), None);
+}
+
+#[test]
 fn a_restore_succeeds_although_its_vip_has_moved_to_another_node() {
     let mut scene = Scene { fault: Some((0, Fault::DaemonRestarts(2))), ..Scene::restore() };
     assert_eq!((scene.end(), scene.runs_restored()), (None, true));
