@@ -1,8 +1,8 @@
 //! The processes of services, as `/proc` and the control groups show them.
 
 use std::collections::BTreeSet;
-use std::fs;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use sfha_proto::status::Process;
 
@@ -35,11 +35,16 @@ pub fn name(pid: u32) -> Option<String> {
 }
 
 /// Whether all processes in and below a control group are exiting, or will as soon as their system call returns.
+/// A group that cannot be read proves nothing, unless it has been removed.
 pub fn are_killed(group: &Path) -> bool {
-    let is_killed = |pid| fs::read_to_string(format!("/proc/{pid}/stat")).is_ok_and(|it| shows_kill(&it));
-    let mut below =
-        fs::read_dir(group).into_iter().flatten().flatten().map(|it| it.path()).filter(|it| it.is_dir());
-    numbers(&group.join("cgroup.threads")).into_iter().all(is_killed) && below.all(|it| are_killed(&it))
+    let is_killed = |id: &str| fs::read_to_string(format!("/proc/{id}/stat")).is_ok_and(|it| shows_kill(&it));
+    let read = || -> io::Result<bool> {
+        let threads = fs::read_to_string(group.join("cgroup.threads"))?;
+        let below = fs::read_dir(group)?.map(|it| Ok(it?.path())).collect::<io::Result<Vec<_>>>()?;
+        Ok(threads.split_whitespace().all(is_killed)
+            && below.iter().filter(|it| it.is_dir()).all(|it| are_killed(it)))
+    };
+    read().unwrap_or_else(|error| error.kind() == io::ErrorKind::NotFound)
 }
 
 /// Whether a `stat` line shows a thread that is exiting or has SIGKILL pending.
@@ -104,6 +109,18 @@ mod tests {
         waitid(Id::Pid(pid), flags).unwrap();
         assert_eq!([before, shows_kill(&fs::read_to_string(file).unwrap())], [false, true]);
         child.wait().unwrap();
+    }
+
+    #[test]
+    fn a_group_that_cannot_be_read_does_not_count_as_killed() {
+        let group = tempfile::tempdir().unwrap();
+        let below = group.path().join("below");
+        assert!(are_killed(&below));
+        fs::write(group.path().join("cgroup.threads"), "").unwrap();
+        assert!(are_killed(group.path()));
+        // Reading a folder as a file fails, as reading does without a free descriptor.
+        fs::create_dir_all(below.join("cgroup.threads")).unwrap();
+        assert!(!are_killed(group.path()));
     }
 
     #[test]
