@@ -43,9 +43,10 @@ impl Original {
     }
 
     /// Waits until no file of the original is open for writing. Most file systems accept writes to a file that was
-    /// opened before it was locked.
+    /// opened before it was locked. If the lock has failed, this also waits until all programs have left the original.
     pub fn wait_for_open_files(&self) -> Result<()> {
-        let files = || open_files::find(&self.kept).into_iter().filter(|it| !it.is_folder);
+        let is_locked = Direct::open(&self.kept).is_ok_and(|it| tree::is_locked(&it));
+        let files = || open_files::find(&self.kept).into_iter().filter(|it| !it.is_folder || !is_locked);
         open_files::wait_for_writers(|| Ok(files().collect()), WRITE_TIMEOUT)
     }
 

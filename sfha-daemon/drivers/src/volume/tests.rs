@@ -260,6 +260,20 @@ fn an_import_waits_for_a_file_that_was_opened_just_before_its_lock() {
 
 #[test]
 #[ignore = "needs root"]
+fn an_import_waits_for_a_program_in_an_original_whose_lock_has_failed() {
+    let store = new_volume("/srv/a");
+    let mut visitor = waiting_shell("cd /srv/a", "echo; sleep 2; echo late >>file");
+    draft(&store).unwrap();
+    let original =
+        store.writer().replace("/srv/a", &store.top().join("import/srv/a"), Duration::ZERO).unwrap();
+    go_on(&mut visitor);
+    original.wait_for_open_files().unwrap();
+    assert_eq!(sh("cat /srv/a.sfha-old-*/file"), "first\nlate");
+    visitor.wait().unwrap();
+}
+
+#[test]
+#[ignore = "needs root"]
 fn a_program_that_always_has_some_file_open_holds_up_no_import() {
     let store = new_volume("/srv/a");
     let write =
