@@ -229,7 +229,14 @@ fn a_built_image_and_an_anonymous_volume_follow_a_replicated_project() {
         first,
         "docker volume create files; docker-compose up --detach; docker exec web sh -c 'echo before >/data/log'",
     );
-    run(first, "sfha service add wiki compose:/srv/wiki --replicate --size 512M --only node1,node2 --yes");
+    let add = "sfha service add wiki compose:/srv/wiki --replicate --size 512M --only node1,node2 --yes";
+    let started = || run(first, "docker inspect --format '{{.State.Running}} {{.State.StartedAt}}' web");
+    let before = started();
+    run(first, &format!("docker run --detach --name neighbour --volumes-from web {IMAGE}"));
+    let said = first.sh(&format!("! {add} 2>&1")).unwrap();
+    assert!(said.contains("neighbour") && started() == before, "{said}");
+    run(first, "docker rm --force neighbour");
+    run(first, add);
     let (image, version) =
         ("docker images --quiet wiki_web", "docker exec web sh -c 'echo version $VERSION'");
     let old = run(first, image);

@@ -44,8 +44,9 @@ impl Container {
 
     /// Whether the container belongs to the Compose project of that unit.
     pub fn is_of(&self, unit: &str) -> bool {
-        let folder = &self.labels["com.docker.compose.project.working_dir"];
-        ServiceKind::of(unit).project().is_some_and(|it| *folder == it.folder)
+        let own = self.labels["com.docker.compose.project.working_dir"].as_str();
+        let real = |path: &str| Path::new(path).canonicalize().unwrap_or_else(|_| path.into());
+        ServiceKind::of(unit).project().zip(own).is_some_and(|(it, own)| real(own) == real(&it.folder))
     }
 
     /// Whether the container has that folder, or a part of it, mounted in such a way that it would miss a

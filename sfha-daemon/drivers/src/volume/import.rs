@@ -45,6 +45,11 @@ fn routes(new: &[String], origins: &Origins, scratch: &Path) -> Result<Vec<Route
     Ok(all)
 }
 
+/// Fails if something other than the application uses the origin of one of the `new` folders.
+fn check_origins(new: &[String], origins: &Origins, unit: &str) -> Result<()> {
+    new.iter().filter_map(|it| origins.get(it)).try_for_each(|it| survey::check_unshared(it, unit))
+}
+
 fn needed_bytes(routes: &[Route]) -> u64 {
     routes
         .iter()
@@ -75,6 +80,7 @@ pub fn precopy_first(
     }
     precopy::catch_up(&routes, mirrors, meter)?;
     // Fail here, so that the application is not stopped for an import that cannot succeed.
+    check_origins(&volume.folders, origins, &settings.unit)?;
     volume.folders.iter().try_for_each(|it| survey::check_replaceable(it, &settings.unit).map(drop))
 }
 
@@ -89,7 +95,9 @@ impl Store {
 
     /// Runs one pass of the precopy over the folders that the volume lacks, while programs can still write to them.
     pub fn precopy_in(&self, origins: &Origins, mirrors: &mut Mirrors, meter: &Meter) -> Result<()> {
-        let routes = routes(&self.check_importable()?, origins, &self.locate(&Subvolume::Import))?;
+        let new = self.check_importable()?;
+        let routes = routes(&new, origins, &self.locate(&Subvolume::Import))?;
+        check_origins(&new, origins, &self.settings().unit)?;
         if mirrors.is_empty() && self.settings().volume.auto_grow {
             room::grow_to(self, Size::with_margin(Space::of(self.top())?.used() + needed_bytes(&routes)).0)?;
         }
@@ -172,6 +180,7 @@ impl Writer<'_> {
         let subvolume = if scratch.starts_with(self.live()) { self.live() } else { scratch.clone() };
         btrfs::snapshot(&subvolume, &preview, btrfs::Access::ReadOnly)?;
         let routes = routes(&new, origins, &scratch)?;
+        check_origins(&new, origins, &self.settings().unit)?;
         for Route { folder, from, to } in &routes {
             let mirror = mirrors.entry(folder.clone()).or_default();
             if origins.contains_key(folder) {

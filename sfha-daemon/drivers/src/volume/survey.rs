@@ -57,6 +57,15 @@ pub fn check_replaceable(folder: &str, unit: &str) -> Result<FolderUsers> {
     Ok(users)
 }
 
+/// Fails if another container or program uses a folder that is copied to another path. Nothing takes the place of such
+/// a folder, so its users would go on with the old files.
+pub fn check_unshared(folder: &str, unit: &str) -> Result<()> {
+    let users = other_users(folder, unit)?;
+    let names = [users.containers, users.programs].concat();
+    ensure!(names.is_empty(), FolderInUse.about(&names.join(", ")));
+    Ok(())
+}
+
 /// Lists the other containers and programs that use a folder. Fails if a program that sfha does not stop keeps a file
 /// open for writing.
 pub fn other_users(folder: &str, unit: &str) -> Result<FolderUsers> {

@@ -274,6 +274,27 @@ fn an_import_waits_for_a_program_in_an_original_whose_lock_has_failed() {
 
 #[test]
 #[ignore = "needs root"]
+fn an_anonymous_volume_is_not_imported_while_another_program_uses_it() {
+    let store = new_volume("/srv/a");
+    sh("mv /srv/a /srv/anonymous; mkdir /srv/a");
+    let origins = BTreeMap::from([("/srv/a".to_owned(), "/srv/anonymous".to_owned())]);
+    let beside_a_visitor = |step: &mut dyn FnMut() -> anyhow::Result<()>| {
+        let mut visitor = waiting_shell("cd /srv/anonymous", "echo late >>file");
+        assert_eq!(refusal(step()), format!("folder-in-use: sh (PID {})", visitor.id()));
+        visitor.wait().unwrap();
+    };
+    let mut drafts = Mirrors::new();
+    beside_a_visitor(&mut || store.writer().draft(&origins, &mut drafts, &Meter::default()));
+    store.writer().draft(&origins, &mut drafts, &Meter::default()).unwrap();
+    beside_a_visitor(&mut || store.writer().finish(&origins, &mut drafts));
+
+    store.writer().import(&origins, &Meter::default()).unwrap();
+    store.writer().lead(1).unwrap();
+    assert_eq!(sh("cat /srv/a/file"), "first\nlate\nlate");
+}
+
+#[test]
+#[ignore = "needs root"]
 fn a_program_that_always_has_some_file_open_holds_up_no_import() {
     let store = new_volume("/srv/a");
     let write =
