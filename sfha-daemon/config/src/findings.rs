@@ -3,7 +3,7 @@
 use serde_json::{Map, Value};
 use sfha_proto::config::{Finding, FindingCode, Severity};
 
-use crate::secret_names::is_secret_key;
+use crate::secret_names::{is_secret_key, secret_of_url};
 use crate::text::is_invisible;
 use crate::yaml::Mark;
 
@@ -121,22 +121,23 @@ impl Details<'_> {
     }
 }
 
-/// Cuts the secret part off a URL that the finding would quote. A misplaced colon or brace turns a URL into a key, and
-/// a wrong indentation appends the URL to the value above.
+/// Cuts the secret part off each URL that the finding would quote. A wrong indentation, colon or comment can put the URL
+/// of an alert into any section, so only a finding about a malformed URL keeps its own.
 fn hide_misplaced_url(finding: &mut Finding) {
-    let is_appended = |text: &str| text.split(' ').skip(1).any(|word| after_scheme(word).is_some());
-    let is_of_alerts = finding.key.starts_with("alerts");
-    let is_in_value = finding.details.get("value").and_then(Value::as_str).is_some_and(is_appended);
-    if !is_of_alerts && !is_in_value && after_scheme(&finding.key).is_none() {
+    let is_appended = |text: &str| text.split(' ').skip(1).any(|word| secret_of_url(word).is_some());
+    if is_unusable(finding.code)
+        && !finding.details.get("value").and_then(Value::as_str).is_some_and(is_appended)
+    {
         return;
     }
+    let is_of_alerts = finding.key.starts_with("alerts");
     let details = finding.details.iter_mut().filter_map(|(name, value)| match value {
         Value::String(text) if name != "path" => Some(text),
         _ => None,
     });
     for text in details.chain([&mut finding.key, &mut finding.excerpt]) {
-        // If the URL has no scheme, the text is cut after its first slash.
-        if let Some(at) = after_scheme(text).or_else(|| Some(text.find('/')? + 1)) {
+        // In the section of alerts, any slash may be that of a URL.
+        if let Some(at) = secret_of_url(text).or_else(|| Some(text.find('/').filter(|_| is_of_alerts)? + 1)) {
             text.replace_range(at.., "…");
         }
     }
@@ -175,8 +176,7 @@ fn secret_from(text: &str, start: usize, line: &str) -> Option<usize> {
         }
         indentation = indent(above);
     }
-    // The URL of an alert may have lost its indentation.
-    after_scheme(line).filter(|_| indent(line) == 0)
+    None
 }
 
 /// The position after the `://` of the first URL in a text.
@@ -221,11 +221,25 @@ mod tests {
             "alerts:\n  language: en\n    URL",
             "cluster:\n  name: prod\n    URL",
             "alerts:\n  targets:\n    a.example/hush: phone",
+            "cluster:\n  name: prod\n# alerts:\n#  targets:\n    phone: URL",
+            "cluster:\n  name: prod\n  phone: URL",
+            "alert:\n  targets:\n\tphone: URL",
+            "vips:\n  - URL",
+            "phone: 192.0.2.1/hush",
         ] {
-            let hidden = if text.contains("URL") { "https://…" } else { "BadName" };
+            let hidden = if text.contains("URL") { "https://…" } else { "…" };
             let text = text.replace("URL", "https://a.example/hush");
             let found = format!("{:?}", crate::check(&text, &crate::Context::default()).findings);
             assert!(found.contains(hidden) && !found.contains("hush"), "{found}");
+        }
+    }
+
+    #[test]
+    fn an_address_with_a_wrong_prefix_is_quoted_whole() {
+        for address in ["192.0.2.1/33", "192.0.2.1/255.255.255.0", "192.0.2.1/2x"] {
+            let text = format!("vips:\n  - name: web\n    address: {address}");
+            let found = format!("{:?}", crate::check(&text, &crate::Context::default()).findings);
+            assert!(found.contains(address) && !found.contains('…'), "{found}");
         }
     }
 

@@ -84,6 +84,28 @@ fn plain(name: &str) -> String {
     name.chars().filter(|c| !matches!(c, '-' | '_')).map(|c| c.to_ascii_lowercase()).collect()
 }
 
+/// Where the part of the first URL in `text` begins that may be secret: after its scheme, or after its host if the
+/// scheme is missing. An address with a prefix or a netmask is not a URL.
+#[must_use]
+pub fn secret_of_url(text: &str) -> Option<usize> {
+    const MIN_PATH_LETTERS: usize = 2;
+    if let Some(at) = text.find("://") {
+        return Some(at + "://".len());
+    }
+    let mut start = 0;
+    for word in text.split([' ', '\t', '"', '\'', '{', '}', '[', ']', ',']) {
+        if let Some((host, path)) = word.split_once('/')
+            && host.starts_with(char::is_alphanumeric)
+            && host.contains('.')
+            && path.matches(char::is_alphabetic).count() >= MIN_PATH_LETTERS
+        {
+            return Some(start + host.len() + 1);
+        }
+        start += word.len() + 1;
+    }
+    None
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

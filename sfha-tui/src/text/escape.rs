@@ -9,13 +9,8 @@ pub fn visible(text: &str) -> String {
 
 /// Shortens a misplaced word of a command if it looks like a URL. It may be the URL of an alert, which holds a secret.
 pub fn without_url(word: &str) -> String {
-    let is_host = |it: &str| it.starts_with(char::is_alphanumeric) && it.contains('.');
-    match (word.split_once("://"), word.split_once('/')) {
-        (Some((scheme, _)), _) => format!("{scheme}://…"),
-        // A number after the slash is the prefix length of an address, not a path.
-        (None, Some((host, path))) if is_host(host) && path.parse::<u8>().is_err() => format!("{host}/…"),
-        _ => word.to_owned(),
-    }
+    sfha_config::secret_names::secret_of_url(word)
+        .map_or_else(|| word.to_owned(), |at| format!("{}…", &word[..at]))
 }
 
 /// A line of another program's log. Its colours are dropped, since their escapes would hide the text.
