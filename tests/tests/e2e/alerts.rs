@@ -36,6 +36,8 @@ fn each_node_reaches_each_kind_of_target_and_no_url_is_shown() {
             ),
         );
     }
+    let swapped = run(cluster, 0, "! sfha alert add https://a.test/hunter2 phone");
+    assert!(swapped.contains("comes before its URL") && !swapped.contains("hunter2"), "{swapped}");
     assert!(run(cluster, 0, "! sfha alert test").contains("certificate"));
     assert!(run(cluster, 0, "! sfha status --exit-code").contains("Alerts do not reach smtp"));
 

@@ -2,6 +2,7 @@
 
 use std::io::{self, IsTerminal as _, Read as _};
 
+use sfha_config::secret_names::secret_of_url;
 use sfha_proto::alert::{AlertList, Language, Notice};
 use sfha_proto::documents::{sorted, versioned};
 use sfha_proto::message::{NameParams, method};
@@ -21,6 +22,9 @@ const MAX_INPUT_BYTES: u64 = 8192;
 
 pub async fn run(global: &Global, task: AlertTask) -> Result<(), Problem> {
     match task {
+        AlertTask::Add { name, .. } if secret_of_url(&name).is_some() => {
+            Err(Problem::local("usage", 2, t!("alert-name-missing"), Some(t!("alert-name-missing-next"))))
+        }
         AlertTask::Add { name, url } => {
             let url = url.filter(|it| it != "-").map_or_else(read_url, Ok)?;
             let applied = alerts::add(&session(global), name.clone(), url.trim().into()).await?;
