@@ -29,6 +29,7 @@ use ipnetwork::IpNetwork;
 use tokio::sync::Mutex;
 use tokio::time::timeout;
 
+use crate::handshake::Handshake;
 use crate::model::{Difference, Peer, Peers};
 use crate::tun::Tun;
 use crate::uapi::{DeviceInfo, KeyChange, PeerInfo, PublicKey, Secret, Set};
@@ -53,7 +54,7 @@ struct Inner {
     sockets: Sockets,
     key: Key,
     fwmark: u32,
-    handshakes: BTreeMap<PublicKey, SystemTime>,
+    handshakes: BTreeMap<PublicKey, Handshake>,
 }
 
 enum Key {
@@ -201,12 +202,13 @@ impl Inner {
     }
 
     async fn record_handshakes(&mut self) {
-        let now = SystemTime::now();
+        let start = SystemTime::now();
         let peers = self.device.peers().await;
+        let reading = start..=SystemTime::now();
         self.handshakes.retain(|key, _| peers.iter().any(|stats| stats.peer.public_key.as_bytes() == key));
         for stats in peers {
-            if let Some(at) = stats.stats.last_handshake.and_then(|ago| now.checked_sub(ago)) {
-                self.handshakes.insert(stats.peer.public_key.to_bytes(), at);
+            if let Some(read) = stats.stats.last_handshake.and_then(|age| Handshake::of_age(age, &reading)) {
+                self.handshakes.entry(stats.peer.public_key.to_bytes()).or_insert(read).update(read);
             }
         }
     }
@@ -284,14 +286,14 @@ fn stored_peer(public_key: PublicKey, peer: &Peer) -> PeerInfo {
     }
 }
 
-fn active_peer(stats: &PeerStats, handshakes: &BTreeMap<PublicKey, SystemTime>) -> PeerInfo {
+fn active_peer(stats: &PeerStats, handshakes: &BTreeMap<PublicKey, Handshake>) -> PeerInfo {
     let public_key = stats.peer.public_key.to_bytes();
     PeerInfo {
         public_key,
         preshared_key: stats.peer.preshared_key.map(Secret::new),
         endpoint: stats.peer.endpoint,
         keepalive: stats.peer.keepalive,
-        last_handshake: handshakes.get(&public_key).copied(),
+        last_handshake: handshakes.get(&public_key).map(|handshake| handshake.time()),
         rx_bytes: stats.stats.rx_bytes.try_into().unwrap_or(u64::MAX),
         tx_bytes: stats.stats.tx_bytes.try_into().unwrap_or(u64::MAX),
         allowed_ips: networks(&stats.peer).collect(),

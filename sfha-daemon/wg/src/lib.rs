@@ -20,6 +20,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::{MissedTickBehavior, interval};
 
 pub mod controller;
+mod handshake;
 pub mod model;
 pub mod mtu;
 pub mod process;
