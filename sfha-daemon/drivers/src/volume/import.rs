@@ -191,6 +191,8 @@ impl Writer<'_> {
                 copy_difference(&original, mirror, to)?;
             }
         }
+        // Nothing has kept a new user out of an origin during the last pass.
+        check_origins(&new, origins, &self.settings().unit)?;
         for absent in new.iter().filter(|folder| routes.iter().all(|it| it.folder != **folder)) {
             ensure!(!mirrors.contains_key(absent), NoFolder.about(absent));
             fs::create_dir_all(folders::inside(&scratch, absent))?;

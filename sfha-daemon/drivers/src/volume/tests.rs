@@ -295,6 +295,28 @@ fn an_anonymous_volume_is_not_imported_while_another_program_uses_it() {
 
 #[test]
 #[ignore = "needs root"]
+fn a_program_that_enters_an_anonymous_volume_during_the_last_pass_fails_the_import() {
+    drop(new_volume("/srv/b"));
+    sh("mkdir /srv/a /srv/anonymous; echo first >/srv/anonymous/file");
+    let store = open(&["/srv/a", "/srv/b"]);
+    let origins = BTreeMap::from([("/srv/a".to_owned(), "/srv/anonymous".to_owned())]);
+    let mut drafts = Mirrors::new();
+    store.writer().draft(&origins, &mut drafts, &Meter::default()).unwrap();
+    // The open file holds the last pass up until the shell is in the anonymous volume.
+    let enter = "echo; until mountpoint -q /srv/b; do :; done; cd /srv/anonymous; exec 3>&-; read -r _";
+    let mut visitor = waiting_shell("exec 3>>/srv/b/file", &format!("{enter}; echo late >>file"));
+    go_on(&mut visitor);
+    let refused = refusal(store.writer().finish(&origins, &mut drafts));
+    assert_eq!(refused, format!("folder-in-use: sh (PID {})", visitor.id()));
+    visitor.wait().unwrap();
+
+    store.writer().import(&origins, &Meter::default()).unwrap();
+    store.writer().lead(1).unwrap();
+    assert_eq!(sh("cat /srv/a/file /srv/b/file"), "first\nlate\nfirst");
+}
+
+#[test]
+#[ignore = "needs root"]
 fn a_program_that_always_has_some_file_open_holds_up_no_import() {
     let store = new_volume("/srv/a");
     let write =
