@@ -312,12 +312,12 @@ impl Project {
         cgroups::folder(&self.group())
     }
 
-    /// Only the kernel proves that it has none: the group is empty, or gone (`ENODEV` if it goes while it is read).
+    /// Only the kernel proves that it has none: the group is empty, or has been removed.
     fn has_processes(&self) -> bool {
         let Some(folder) = self.group_folder() else { return false };
         match fs::read_to_string(folder.join("cgroup.events")) {
             Ok(events) => !events.lines().any(|line| line == "populated 0"),
-            Err(error) => !matches!(error.raw_os_error(), Some(libc::ENOENT | libc::ENODEV)),
+            Err(error) => !cgroups::is_removed(&error),
         }
     }
 

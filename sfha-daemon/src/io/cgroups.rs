@@ -1,7 +1,7 @@
 //! Where the control groups are.
 
-use std::fs;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 /// Where version 2 of the control groups is mounted, alone or beside version 1.
 pub fn root() -> Option<&'static Path> {
@@ -12,6 +12,11 @@ pub fn root() -> Option<&'static Path> {
 /// The folder of a control group.
 pub fn folder(group: &str) -> Option<PathBuf> {
     Some(root()?.join(group.trim_start_matches('/')))
+}
+
+/// Whether the error of a read means that the control group has been removed, before the read or during it.
+pub fn is_removed(error: &io::Error) -> bool {
+    matches!(error.raw_os_error(), Some(libc::ENOENT | libc::ENODEV))
 }
 
 /// The control group of a process; `None` if it has ended.

@@ -146,7 +146,7 @@ impl Task {
         let groups = timeout(limit, killable::groups(&self.systemd, &service.unit)).await;
         let Ok(Ok(Ok(groups))) = groups else { return false };
         let ended = async {
-            while groups.iter().any(|it| !processes::of_group(it).is_empty()) {
+            while !groups.iter().all(|it| processes::is_empty(it)) {
                 tokio::time::sleep(END_INTERVAL).await;
             }
         };

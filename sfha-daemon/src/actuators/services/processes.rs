@@ -6,7 +6,7 @@ use std::{fs, io};
 
 use sfha_proto::status::Process;
 
-use crate::io::cgroups::folder;
+use crate::io::cgroups::{folder, is_removed};
 use crate::io::systemd::Part;
 
 /// A message names no more processes than this.
@@ -15,6 +15,14 @@ const MAX_NAMED_PROCESSES: usize = 5;
 /// The processes of a control group, without those of the groups below it.
 pub fn of_group(folder: &Path) -> Vec<u32> {
     numbers(&folder.join("cgroup.procs"))
+}
+
+/// Whether a control group itself has no process. A group that cannot be read proves nothing, unless it has been removed.
+pub fn is_empty(group: &Path) -> bool {
+    match fs::read_to_string(group.join("cgroup.procs")) {
+        Ok(processes) => processes.trim().is_empty(),
+        Err(error) => is_removed(&error),
+    }
 }
 
 /// The processes in the control group of a unit.
@@ -44,7 +52,7 @@ pub fn are_killed(group: &Path) -> bool {
         Ok(threads.split_whitespace().all(is_killed)
             && below.iter().filter(|it| it.is_dir()).all(|it| are_killed(it)))
     };
-    read().unwrap_or_else(|error| error.kind() == io::ErrorKind::NotFound)
+    read().unwrap_or_else(|error| is_removed(&error))
 }
 
 /// Whether a `stat` line shows a thread that is exiting or has SIGKILL pending.
@@ -121,6 +129,20 @@ mod tests {
         // Reading a folder as a file fails, as reading does without a free descriptor.
         fs::create_dir_all(below.join("cgroup.threads")).unwrap();
         assert!(!are_killed(group.path()));
+    }
+
+    #[test]
+    fn a_group_that_cannot_be_read_does_not_count_as_empty() {
+        let group = tempfile::tempdir().unwrap();
+        let (group, list) = (group.path(), group.path().join("cgroup.procs"));
+        assert!(is_empty(&group.join("removed")));
+        for (text, expected) in [("", true), ("17\n", false)] {
+            fs::write(&list, text).unwrap();
+            assert_eq!(is_empty(group), expected, "{text}");
+        }
+        fs::remove_file(&list).unwrap();
+        fs::create_dir(&list).unwrap();
+        assert!(!is_empty(group));
     }
 
     #[test]

@@ -189,6 +189,11 @@ impl Stop<'_> {
         self.kept.evidence(self.name).groups.iter().flat_map(|group| processes::of_group(group)).collect()
     }
 
+    /// Whether such a process may be left.
+    fn has_escaped(&self) -> bool {
+        !self.kept.evidence(self.name).groups.iter().all(|group| processes::is_empty(group))
+    }
+
     /// Stops the units, again and again until nothing of them is left.
     async fn bring_down(&self, units: &[String]) -> Units {
         loop {
@@ -202,7 +207,7 @@ impl Stop<'_> {
                 errors.extend(stopped.err());
             }
             match self.snapshots(units).await {
-                Ok(all) if all.iter().all(|(_, it)| it.is_down()) && self.escaped().is_empty() => return all,
+                Ok(all) if all.iter().all(|(_, it)| it.is_down()) && !self.has_escaped() => return all,
                 Ok(_) => {}
                 Err(error) => errors.push(error),
             }
