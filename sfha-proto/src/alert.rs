@@ -11,14 +11,14 @@ use crate::history::HistoryEvent;
 use crate::status::{CheckError, ClusterStatus};
 
 codes! {
-    /// How a target gets its messages.
+    /// The kind of a target of alerts, which decides how messages are sent to it.
     TargetKind {
         Webhook = "webhook",
         Ntfy = "ntfy",
         Slack = "slack",
         Telegram = "telegram",
         Mail = "mail",
-        /// It gets no messages, but a request each minute.
+        /// The target gets no messages. Instead, it gets a request each minute as a sign of life.
         Heartbeat = "heartbeat",
     }
 }
@@ -38,7 +38,7 @@ pub struct AlertAddParams {
     pub name: String,
     #[serde(serialize_with = "crate::secret::reveal")]
     pub url: Secret<String>,
-    /// It only counts for the first target of a cluster.
+    /// The language of the messages to all targets. Ignored if the cluster already has settings for alerts.
     #[serde(default)]
     pub language: Language,
 }
@@ -46,18 +46,18 @@ pub struct AlertAddParams {
 /// Parameters of `alert.test`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AlertTestParams {
-    /// Default: all targets.
+    /// The name of the target to test; default: all targets.
     pub name: Option<String>,
 }
 
-/// A target of alerts. Any part of its URL may be a secret, so none is shown.
+/// A target of alerts. Its URL is not shown, because any part of the URL may be a secret.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct AlertStatus {
     pub name: String,
     pub kind: TargetKind,
-    /// The number of messages that it has yet to get.
+    /// The number of messages that have not been delivered to this target yet.
     pub waiting: usize,
-    /// Why the last attempt has failed.
+    /// Why the last attempt to send to this target failed; `null` if it succeeded, or if there was none.
     pub error: Option<CheckError>,
 }
 
@@ -71,21 +71,24 @@ pub struct AlertsTested {
     pub results: Vec<AlertTested>,
 }
 
-/// The test message from one node to one target.
+/// The result of sending a test message from one node to one target.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct AlertTested {
+    /// The name of the target.
     pub name: String,
+    /// The node that was to send the message.
     pub node: String,
-    /// Whether that node could be asked.
+    /// Whether `node` has run the test; `false` if its daemon could not be asked.
     pub tested: bool,
+    /// Why the message was not delivered; `null` if it was delivered, or if `tested` is `false`.
     pub error: Option<CheckError>,
 }
 
-/// What an incident is about, the most urgent first.
+/// What an incident is about. The variants are sorted by urgency, the most urgent first.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(tag = "kind", content = "name", rename_all = "kebab-case")]
 pub enum Trouble {
-    /// The sender has no quorum.
+    /// The node that sends the alert has no quorum.
     Quorum,
     Node(String),
     /// A VIP or a service does not work.
@@ -116,16 +119,17 @@ pub enum Occasion {
     Test,
 }
 
-/// What the daemon gives `sfha describe --alert`, which answers with a title and, below it, the text.
+/// The input that the daemon passes to `sfha describe --alert`. That command prints the title of the message, followed
+/// by its text.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Notice {
     pub occasion: Occasion,
     pub language: Language,
     pub troubles: BTreeSet<Trouble>,
-    /// Unix times.
+    /// When the incident began, as Unix time in seconds. `ended` has the same unit.
     pub began: i64,
     pub ended: Option<i64>,
     pub status: ClusterStatus,
-    /// Those since it began.
+    /// The events of the history since shortly before the incident began.
     pub events: Vec<HistoryEvent>,
 }

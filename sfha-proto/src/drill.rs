@@ -8,14 +8,14 @@ use serde::{Deserialize, Serialize};
 use crate::code::codes;
 use crate::status::{ClusterStatus, ServiceState, VipState};
 
-/// The name of its operation. No service has that name.
+/// The name under which a drill is listed among the operations. No service can have this name.
 pub const DRILL: &str = "(drill)";
 
 /// Parameters of `operation.drill`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct DrillParams {
-    /// Only the groups of these resources; default: all.
+    /// Limits the drill to the groups of these resources; default: all groups.
     pub names: BTreeSet<String>,
     pub dry_run: bool,
 }
@@ -23,57 +23,61 @@ pub struct DrillParams {
 /// The plan or the report of a drill.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DrillReport {
-    /// The `id` of its operation; `null` for a dry run.
+    /// The `id` of the drill in the `operations` of the status; `null` for a dry run.
     pub operation: Option<u64>,
-    /// Whether all trials have worked.
+    /// Whether all trials have passed; `false` for a dry run.
     pub worked: bool,
     pub trials: Vec<Trial>,
 }
 
-/// One group moves to one node, and back.
+/// One trial of a drill: a group of resources moves to one node, and then back.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Trial {
-    /// VIPs first.
+    /// The names of the group's resources, with the VIPs first.
     pub resources: Vec<String>,
-    /// Where they run before and afterwards; `null` if they run nowhere.
+    /// The node that holds the group before the trial, and to which the group returns; `null` if it runs nowhere.
     pub home: Option<String>,
+    /// The node on which the group is tried.
     pub node: String,
     pub outcome: TrialOutcome,
-    /// The resource to which a failure is due.
+    /// The resource that made the trial fail; `null` if the trial has not failed, or if no resource is to blame.
     pub culprit: Option<String>,
-    /// For `not-ready`, the obstacle as `REASON` or `REASON:NAME`. Otherwise a code, or the words of Docker or of an agent.
+    /// Why the trial failed; `null` if it has not failed, or if only `outcome` is known. For the outcome `not-ready`,
+    /// this is the obstacle, as `REASON` or `REASON:NAME`. Otherwise it is a code, or a message from Docker or an
+    /// agent.
     pub reason: Option<String>,
-    /// From each move until all of them worked again, added up.
+    /// How long the group was down during the trial, in milliseconds. For each move, the time counts until all
+    /// resources of the group work again.
     pub down_ms: u64,
-    /// The services that have no health check of sfha.
+    /// The services of the group that have no health check in sfha.
     pub unchecked: Vec<String>,
 }
 
 codes! {
     /// How a trial has ended.
     TrialOutcome {
-        /// It is still to come, or the drill has ended before it.
+        /// The trial has no result yet, or the drill ended before the trial had one.
         NotTried = "not-tried",
         Worked = "worked",
         /// The group did not work before the trial, and was not moved.
         NotRunning = "not-running",
-        /// The node could not take the group, which was not moved.
+        /// The trial's node was not ready for the group, so the group was not moved.
         NotReady = "not-ready",
         /// The cluster has refused the move.
         Refused = "refused",
-        /// A resource has failed on that node.
+        /// A resource failed on the trial's node.
         Failed = "failed",
-        /// A health check has failed on that node.
+        /// A health check failed on the trial's node.
         CheckFailed = "check-failed",
-        /// The group did not work there in time.
+        /// The group did not work on the trial's node within the time limit.
         TimedOut = "timed-out",
-        /// That node was lost, or something else has moved the group.
+        /// The trial's node was lost, or something other than the drill moved the group.
         Interrupted = "interrupted",
     }
 }
 
 impl ClusterStatus {
-    /// The node on which a resource is active, without any known problem, and with all its checks passed.
+    /// Returns the holder of a resource if the resource is active, has no known problem, and passes all its checks.
     #[must_use]
     pub fn works_on(&self, name: &str) -> Option<&String> {
         let node = match self.services.iter().find(|it| it.name == name) {

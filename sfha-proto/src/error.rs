@@ -67,7 +67,7 @@ pub enum ErrorCode {
     NotReplicable,
     /// A node cannot have, or cannot change, a volume. Details: `node`, `problem`, `path`.
     VolumeFailed,
-    /// Another operation on that service has not ended. Details: `name`.
+    /// The operation on `name` is still under way, and has to end first. Details: `name`.
     OperationRunning,
     /// The Compose project in another folder has the same name, and a service of the same name. Details: `name`, `path`.
     ProjectNameTaken,

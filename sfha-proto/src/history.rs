@@ -280,13 +280,16 @@ event_kinds! {
     CopyKept: Warning,
     /// `node` has taken a volume over after a failure. `detail`: the Unix time of its files.
     VolumeResumed: Warning,
-    /// `node` has deleted snapshots of a volume before their time. `detail`: the reason, a space, and the oldest of them.
+    /// `node` has deleted snapshots of a volume early. `detail`: the reason, a space, and the name of the oldest
+    /// deleted snapshot.
     SnapshotsDeleted: Info,
-    /// An operation on the service `resource` has begun. `detail`: its kind, and for a restore a space and the snapshot.
+    /// An operation on the service `resource` has begun. `detail`: the kind of the operation, followed for a restore by
+    /// a space and the name of the snapshot.
     OperationBegun: Info,
-    /// `detail`: the same.
+    /// An operation on the service `resource` has succeeded. `detail`: as for `operation-begun`.
     OperationDone: Info,
-    /// `detail`: its kind, its problem and the nodes, separated by spaces.
+    /// An operation on the service `resource` has failed. `detail`: the operation's `kind`, `problem` and `nodes`,
+    /// separated by spaces.
     OperationFailed: Warning,
     /// `detail`: the `problem` of that copy, often in the words of the database.
     CopyProblem: Warning,

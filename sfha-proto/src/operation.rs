@@ -1,4 +1,4 @@
-//! Work of several steps on one service. The daemons carry it out; clients ask and watch.
+//! Operations: work of several steps on one service. The daemons carry it out; clients only request and watch it.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -14,37 +14,41 @@ pub struct OperationStatus {
     pub name: String,
     pub kind: OperationKind,
     pub step: OperationStep,
-    /// As returned by an `operation.*` method. An operation without one leaves the list as soon as it is done.
+    /// The number that the `operation.*` method returned for this operation; `null` if the cluster keeps no record of
+    /// the operation, as when a volume grows. Such an operation leaves the list as soon as it is done.
     pub id: Option<u64>,
+    /// The operator who requested the operation; `null` if unknown.
     pub by: Option<Author>,
-    /// The nodes on which this step runs, or has failed.
+    /// The nodes on which the current step runs, or on which the operation has failed. May be empty.
     pub nodes: Vec<String>,
-    /// Progress of the slowest of them.
+    /// The progress of the current step on the slowest of `nodes`, in percent; `null` if unknown.
     pub percent: Option<u8>,
-    /// The same in bytes, while files are copied beside the application.
+    /// The progress of the step `precopy`, in bytes; `null` during any other step.
     pub transfer: Option<Transfer>,
-    /// The snapshot to which a volume returns.
+    /// The name of the snapshot that is restored; `null` unless `kind` is `restore`.
     pub snapshot: Option<String>,
-    /// Why it has failed.
+    /// Why the operation has failed; `null` unless `step` is `failed`.
     pub problem: Option<OperationProblem>,
-    /// What was refused.
+    /// The error with which a step was refused; `null` unless `problem` is `refused`.
     pub error: Option<Failure>,
-    /// Those of a drill.
+    /// The trials of a drill, with their results so far. Absent unless `kind` is `drill`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub trials: Vec<crate::drill::Trial>,
 }
 
-/// How far a copy of files is.
+/// The progress of copying files into or out of a volume.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Transfer {
+    /// The bytes copied so far; never more than `total_bytes`.
     pub bytes: u64,
-    /// 0 until the files are counted.
+    /// The bytes to copy; 0 until the files have been counted.
     pub total_bytes: u64,
+    /// The time since the files were counted, in milliseconds.
     pub elapsed_ms: u64,
 }
 
 impl Transfer {
-    /// Files that change are copied again, so it stays below 100.
+    /// Returns the progress in percent. The result is at most 99, because files that change are copied again.
     #[must_use]
     pub fn percent(self) -> u8 {
         self.bytes.saturating_mul(100).checked_div(self.total_bytes).unwrap_or(0).min(99) as u8
@@ -95,15 +99,15 @@ codes! {
 }
 
 codes! {
-    /// How far an operation is.
+    /// The current step of an operation.
     OperationStep {
-        /// Other services are added first.
+        /// The addition waits for other services to be added first.
         Queued = "queued",
-        /// The new VIP has to work before the service is added.
+        /// The addition waits until the new VIP works.
         Address = "address",
         /// The files are copied into or out of the volume while the application runs.
         Precopy = "precopy",
-        /// The application has stopped, and the rest is copied into the volume.
+        /// The application is stopped while the remaining files are copied into the volume.
         Import = "import",
         /// The other nodes receive the data.
         Replicate = "replicate",
@@ -115,18 +119,18 @@ codes! {
         Stop = "stop",
         Restore = "restore",
         Start = "start",
-        /// The primary's settings have to reach the replicas.
+        /// The operation waits until the replicas have the primary's settings.
         Settings = "settings",
         RestartReplica = "restart-replica",
         MovePrimary = "move-primary",
         RestartPrimary = "restart-primary",
-        /// All copies have to be in sync again.
+        /// The operation waits until all copies are in sync again.
         CatchUp = "catch-up",
-        /// A group of a drill moves to that node.
+        /// A drill moves a group to the node in `nodes`.
         Move = "move",
-        /// It has to keep working there.
+        /// A drill checks that the group keeps working on the node in `nodes`.
         Observe = "observe",
-        /// It moves back to that node.
+        /// A drill moves the group back to the node that it came from, which is in `nodes`.
         Return = "return",
         Done = "done",
         Failed = "failed",
@@ -138,13 +142,14 @@ codes! {
     OperationProblem {
         /// A step was refused; `error` says why.
         Refused = "refused",
-        /// An operator has started, stopped or removed the service, or begun a maintenance.
+        /// An operator has started, stopped or removed the service, or has enabled maintenance.
         Cancelled = "cancelled",
         /// No node could serve the new VIP.
         NoAddress = "no-address",
         /// A resource that the new service goes with does not run.
         NoDependency = "no-dependency",
-        /// The service is removed, but its last holder was lost before it had started the project.
+        /// The service was removed, but its last holder was lost before that node had started the Compose project
+        /// again.
         NotResumed = "not-resumed",
         NotStopped = "not-stopped",
         /// The primary was lost before its files were changed.
@@ -155,11 +160,11 @@ codes! {
         BadSettings = "bad-settings",
         /// A replica has not received the primary's settings.
         SettingsMissing = "settings-missing",
-        /// A copy is not back in sync.
+        /// A copy is not back in sync. `nodes` says which.
         CopyDown = "copy-down",
-        /// A trial of a drill has not worked on these nodes.
+        /// A drill has a failed trial on each node in `nodes`.
         TrialFailed = "trial-failed",
-        /// The group of a drill does not work again on the node that it came from.
+        /// After a trial of a drill, the group did not resume working on the node that it came from.
         NotReturned = "not-returned",
     }
 }

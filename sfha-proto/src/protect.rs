@@ -11,15 +11,15 @@ use crate::volume::FolderUsers;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ProtectParams {
-    /// Those of the projects; default: all projects that run on this node.
+    /// The folders of the projects to protect; default: all projects that run on this node.
     pub folders: Vec<String>,
-    /// The VIP that they go with.
+    /// The name of an existing VIP that the projects go with.
     pub with: Option<String>,
-    /// Or the address of a new one, as `ADDRESS/PREFIX`.
+    /// The address of a new VIP for the projects, as `ADDRESS/PREFIX`. Ignored if `with` is given.
     pub address: Option<String>,
-    /// Of each volume.
+    /// The size of each new volume.
     pub size_bytes: Option<u64>,
-    /// Folders that stay on each node.
+    /// Folders that are not replicated: each node has its own.
     pub exclude: Vec<String>,
     pub dry_run: bool,
 }
@@ -28,21 +28,22 @@ pub struct ProtectParams {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ProtectPlan {
     pub dry_run: bool,
-    /// The `id` of the operation on each of the services; `null` if none has begun.
+    /// The `id` that the additions of all `services` share in the `operations` of the status; `null` for a dry run, or
+    /// if there is nothing to add.
     pub operation: Option<u64>,
     /// The node that runs the projects.
     pub node: String,
-    /// `null` if there is nothing to add.
+    /// The VIP that the services go with; `null` if there is nothing to add.
     pub vip: Option<PlannedVip>,
-    /// In the order in which they are added.
+    /// The new services, in the order in which they are added.
     pub services: Vec<PlannedService>,
     /// The nodes that get a copy of each volume.
     pub nodes: Vec<String>,
-    /// What does not follow the projects to another node.
+    /// The things on this node that do not follow the projects to another node.
     pub left_behind: Vec<LeftBehind>,
     /// The projects that cannot be protected as they are.
     pub skipped: Vec<Skipped>,
-    /// What else uses the replicated folders.
+    /// The containers and programs outside the projects that use the replicated folders.
     pub folder_users: Vec<FolderUsers>,
 }
 
@@ -50,66 +51,71 @@ pub struct ProtectPlan {
 pub struct PlannedVip {
     pub name: String,
     pub address: String,
+    /// `true` if `sfha protect` adds this VIP; `false` if the cluster already has it.
     pub new: bool,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PlannedService {
     pub name: String,
-    /// The folder of its project; `null` if it only replicates a folder that projects share.
+    /// The folder of the service's Compose project; `null` if the service only replicates a folder that projects share.
     pub project: Option<String>,
-    /// The other services whose folders it uses.
+    /// The other services whose volumes contain folders that this project uses.
     pub needs: Vec<String>,
-    /// Its failure moves the whole group.
+    /// Whether a failure of this service moves the whole group to another node.
     pub critical: bool,
-    /// Those of its own volume.
+    /// The folders that the service's own volume replicates; empty if the service has no volume.
     pub folders: Vec<String>,
+    /// The size of the data in `folders`, in bytes.
     pub data_bytes: u64,
-    /// Of that volume.
+    /// The size of the service's volume, in bytes; 0 if the service has no volume.
     pub size_bytes: u64,
-    /// All its files are compared while it is stopped, because their file system does not show each change.
+    /// Whether the import has to compare the contents of all files while the application is stopped. That is needed if
+    /// the timestamps of their file system do not show every change.
     pub compares: bool,
-    /// Another node, on which a service with this name last ran. It may have newer data.
+    /// Another node on which a service with this name last ran, and which may have newer data; `null` if there is none.
     pub last_holder: Option<String>,
-    /// A path through which another user than root can change what the project runs.
+    /// A path through which a user other than root can change what the project runs; `null` if there is none.
     pub writable_by_others: Option<String>,
-    /// The same for its own containers.
+    /// A mount through which the project's own containers can change what the project runs; `null` if there is none.
     pub writable_by_containers: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct LeftBehind {
     pub kind: LeftKind,
-    /// A path, or the name of a unit or a container.
+    /// A path, or the name of a unit or a container, depending on `kind`.
     pub name: String,
-    /// The service that uses it.
+    /// The new service that uses this item; `null` if the item belongs to none of the new services.
     pub service: Option<String>,
 }
 
 codes! {
-    /// What stays on its node.
+    /// The kind of an item that does not follow the projects to another node.
     LeftKind {
-        /// A project writes to it, and no volume can have it: a whole disk, or a folder of the system.
+        /// Data that a project writes and that no volume can contain, such as a whole disk or a folder of the system.
         Data = "data",
         Excluded = "excluded",
-        /// A project only reads it. Each node needs its own.
+        /// A file or folder that a project only reads. Each node needs its own copy.
         ReadOnly = "read-only",
         Device = "device",
-        /// What a container creates through Docker's socket.
+        /// A project mounts Docker's socket. Whatever its containers create through the socket stays on this node.
         DockerSocket = "docker-socket",
-        /// A project that runs, and was not chosen.
+        /// A running Compose project that was not chosen for protection.
         Project = "project",
         /// A container that Compose has not started.
         Container = "container",
         CronJob = "cron-job",
         Timer = "timer",
-        /// A unit or a database that runs, and is no service.
+        /// A running systemd unit or database that is not a service of sfha.
         Unit = "unit",
     }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Skipped {
+    /// The folder of the Compose project.
     pub project: String,
+    /// Why the project cannot be protected.
     pub error: Failure,
 }
