@@ -13,7 +13,7 @@ pub struct BootstrapParams {
     pub secret: Secret<String>,
     /// `HOST[:PORT]` of all hosts.
     pub hosts: Vec<String>,
-    /// The host that only votes. It need not be among `hosts`.
+    /// The host that becomes a witness. It does not have to be listed in `hosts`.
     #[serde(default)]
     pub witness: Option<String>,
     /// Of the mesh, with its prefix length.

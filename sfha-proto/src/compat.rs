@@ -75,29 +75,30 @@ pub enum Feature {
     Volumes,
     /// It changes single settings, adds a service with its check, and sends the log of a service.
     ServiceTools,
-    /// Its copy of a volume waits for an added folder. An older one creates that folder empty.
+    /// When a folder is added to a volume, a copy waits until it has received the folder. An older release creates the
+    /// folder empty instead.
     AddedFolders,
     /// The state remembers the last primary of a removed service.
     LastPrimaries,
     /// The state records the steps of operations.
     Operations,
-    /// `replicas.auto_grow`.
+    /// A volume can grow by itself (`replicas.auto_grow`).
     GrowingVolumes,
-    /// It calls a new node at the endpoint of its token, and sets the endpoint of another node.
+    /// The daemon calls a joining node at the endpoint that its token names, and can set the endpoint of another node.
     NamedEndpoints,
-    /// After an absence, it takes nothing before it has met the daemons of most nodes.
+    /// After an absence, a node takes no resource until it has met the daemons of most nodes.
     CautiousReturn,
-    /// It tells another daemon its endpoint on the LAN, for a node that joins.
+    /// The daemon tells other daemons its endpoint on the LAN, so that they can pass it on to a joining node.
     LanEndpoints,
-    /// A fencing that ends before any order does not count towards the limits.
+    /// A fencing that ends before any order was sent to a device does not count towards the limits.
     UnorderedFencings,
     /// A node can be a witness, which holds nothing.
     Witnesses,
-    /// `exclude` of a Compose project, and projects that use the volume of another service.
+    /// A Compose project can have `exclude`, and can use folders in the volume of another service.
     SharedFolders,
     /// A group does not fail back while one of its services has failed on all nodes.
     KeptFailures,
-    /// `alerts` in the state, and their requests between daemons.
+    /// The state can contain `alerts`, and the daemon answers the requests of other daemons about alerts.
     Alerts,
 }
 

@@ -238,7 +238,8 @@ pub struct Reloaded<Warning = Finding> {
     /// Empty if there was nothing to do.
     pub changes: Vec<Change>,
     pub warnings: Vec<Warning>,
-    /// What else uses the folders that the changes replicate.
+    /// The other containers and programs that use the folders which these changes add to a volume. Absent if there are
+    /// none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub folder_users: Vec<crate::volume::FolderUsers>,
 }

@@ -127,7 +127,7 @@ pub enum Symptom {
     NotAtBoot,
     /// `corosync.service` is enabled, but at boot its address does not exist yet.
     CorosyncAtBoot,
-    /// Corosync runs, and does not answer the daemon.
+    /// Corosync is running, but does not answer the daemon.
     CorosyncSilent,
     /// The units of all services of the cluster can run on this node. Details: `count`.
     ServiceUnits,
@@ -150,7 +150,8 @@ pub enum Symptom {
     /// `sfha-guard` cannot end a service. Details: `name` (of the service), `unit`, `why` (`kind`, `oneshot`,
     /// `container`, `escaped`, `no-processes`, `kernel`).
     ServiceUnguarded,
-    /// This node has volumes, and a guest agent that may freeze their disk before them.
+    /// This node has a QEMU guest agent that may freeze the disk of the volumes before the volumes themselves. A volume
+    /// cannot be flushed once its disk is frozen.
     VolumeGuestAgent,
     /// `updatedb` indexes each snapshot of the volumes.
     VolumeIndexed,

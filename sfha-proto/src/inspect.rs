@@ -95,12 +95,13 @@ pub struct Container {
     /// Unix time in seconds.
     pub started_at: Option<i64>,
     pub exit_code: Option<i32>,
-    /// The TCP ports that it publishes.
+    /// The TCP ports that the container publishes.
     #[serde(default)]
     pub ports: Vec<u16>,
-    /// The processor time that it has used since its start.
+    /// The processor time that the container has used since its start, in milliseconds; `null` if unknown.
     pub cpu_ms: Option<u64>,
-    /// Without the cached files that the kernel can drop at once, as in `docker stats`.
+    /// The memory that the container uses, in bytes; `null` if unknown. As in `docker stats`, cached files that the
+    /// kernel can drop at once do not count.
     pub memory_bytes: Option<u64>,
 }
 

@@ -130,10 +130,11 @@ pub struct PeerStatus {
     /// Largest packet that is known to reach it through the tunnel, in bytes, up to the mesh's MTU.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub path_mtu: Option<u32>,
-    /// It is behind this node's router, but only answers at a public address.
+    /// `true` if the peer is behind the same router as this node, but only answers at a public address. The path then
+    /// depends on the line to the Internet. Absent otherwise.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub needs_line: bool,
-    /// It has a private address, and this node reaches it through a router.
+    /// `true` if the peer has a private address at which this node does not reach it, as behind NAT. Absent otherwise.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub behind_nat: bool,
     /// Why there is no direct path; `null` if there is one.
@@ -142,7 +143,8 @@ pub struct PeerStatus {
     /// This node's endpoint as seen by the peer, `address:port`; `null` while the path is not direct.
     #[serde(default)]
     pub heard_at: Option<String>,
-    /// The endpoint that the cluster has stored for the peer, such as a forwarded port. Absent if it is the one in use.
+    /// The endpoint that the cluster has stored for the peer, such as a forwarded port. Absent if none is stored, or if
+    /// it is the same as `endpoint`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stored_endpoint: Option<String>,
     /// Persistent keepalive, in seconds; `null` if off.

@@ -180,7 +180,7 @@ pub struct JoinParams {
     /// Replaces a `corosync.conf` that sfha did not write, after a backup.
     #[serde(default)]
     pub force: bool,
-    /// This node only votes and relays.
+    /// Whether this node joins as a witness, which only votes and relays.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub witness: bool,
 }
@@ -199,7 +199,7 @@ pub struct TokenParams {
     pub expires_s: Option<u64>,
     /// Mesh address of the joining node; default: the next free one.
     pub ip: Option<String>,
-    /// `HOST[:PORT]` at which the members call the joining node; default: it calls them.
+    /// `HOST[:PORT]` at which the members call the joining node. By default, the joining node calls the members.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub endpoint: Option<String>,
 }
@@ -294,7 +294,7 @@ pub struct AutoRemoveParams {
 pub struct EndpointParams {
     /// `HOST[:PORT]`
     pub endpoint: String,
-    /// Default: this one.
+    /// The node whose endpoint is set; default: this node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node: Option<String>,
 }
@@ -399,12 +399,12 @@ pub struct ServiceAddParams {
     /// Its files follow it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replicate: Option<crate::volume::Replicate>,
-    /// What differs from the defaults.
+    /// The settings that differ from the defaults.
     #[serde(flatten, serialize_with = "without_absent")]
     pub settings: ServiceSettings,
 }
 
-/// Older daemons do not accept `null` for all of these fields.
+/// Serialises only the settings that have a value, because older daemons reject `null` in some of these fields.
 fn without_absent<S: serde::Serializer>(
     settings: &ServiceSettings,
     serializer: S,
@@ -418,7 +418,8 @@ fn without_absent<S: serde::Serializer>(
 /// Parameters of `operation.add`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AdditionParams {
-    /// Its `with` gets the VIP, and the VIP gets its `prefer`.
+    /// The service to add. If `vip` is given, the VIP is added to the service's `with`, and gets the service's
+    /// `prefer`.
     pub service: ServiceAddParams,
     pub vip: Option<VipAddParams>,
 }
@@ -426,7 +427,7 @@ pub struct AdditionParams {
 /// Result of the `operation.*` methods.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Begun {
-    /// That of the operation in the status; `null` if nothing is left to do.
+    /// The `id` of the operation in the status; `null` for a dry run, or if the request needed no operation.
     pub id: Option<u64>,
 }
 
@@ -438,12 +439,12 @@ pub struct ServiceChecked {
     pub unlogged_tables: Vec<String>,
     /// The volumes and folders of a Compose project that stay on one node.
     pub local_data: Vec<String>,
-    /// The services whose volumes have folders of that project. It goes with them.
+    /// The other services whose volumes contain folders of the project. They are added to the new service's `with`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub lenders: Vec<String>,
     /// A file or folder through which a user other than root can change what that project runs.
     pub writable_by_others: Option<String>,
-    /// A mount through which its own containers can change that.
+    /// A mount through which the project's own containers can change what the project runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub writable_by_containers: Option<String>,
     /// Another node, on which a service with this name last ran: it may have newer data than this one.

@@ -16,15 +16,15 @@ pub struct NotReady {
     pub name: Option<String>,
 }
 
-/// Two services that have to run on one node.
+/// Says that a Compose project has to run on the same node as another service, although no setting ensures that.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct MissingTie {
-    /// The other service.
+    /// The name of the other service.
     pub service: String,
     pub kind: SharedKind,
-    /// Its path or its name.
+    /// The path of the shared folder, or the name of the shared network or container.
     pub shared: String,
-    /// The value of `with` that keeps them together.
+    /// The complete value for the project's setting `with` that would keep the two services together.
     pub with: Vec<String>,
 }
 
@@ -45,7 +45,7 @@ codes! {
         Standby = "standby",
         /// `only` of the resource does not name it.
         Excluded = "excluded",
-        /// It only votes.
+        /// The node is a witness, which holds no resource.
         Witness = "witness",
         /// No interface fits the VIP.
         NoInterface = "no-interface",
@@ -79,9 +79,9 @@ codes! {
         NoVolume = "no-volume",
         /// A file or folder that the project reads is missing.
         NoPath = "no-path",
-        /// A symbolic link into a replicated folder is missing, as `PATH -> TARGET`.
+        /// A symbolic link into a replicated folder is missing. `name` gives the link as `PATH -> TARGET`.
         NoSymlink = "no-symlink",
-        /// The project publishes a port on that address, which is neither the node's nor a VIP.
+        /// The project publishes a port on the address in `name`, which is neither an address of the node nor a VIP.
         NoAddress = "no-address",
         /// Its Docker would not find a volume in that replicated folder.
         OtherDockerRoot = "other-docker-root",
@@ -147,7 +147,8 @@ impl Readiness<'_> {
         !self.ready_on.is_empty() || !self.not_ready.is_empty()
     }
 
-    /// The node has the resource or could take it. A late replica takes over once it has replayed its log.
+    /// Whether the node holds the resource or could take it over. A replica that is late with its replay counts,
+    /// because it takes over once it has replayed its log.
     #[must_use]
     pub fn can_be_on(&self, node: &str) -> bool {
         self.holder == Some(node)

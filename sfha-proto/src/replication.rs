@@ -136,7 +136,7 @@ codes! {
         Upgrading = "upgrading",
         /// An operator has paused the replay, so it cannot follow a new primary.
         ReplayPaused = "replay-paused",
-        /// At its promotion, it could not replay all that it had received.
+        /// During its promotion, the copy could not replay all of the log that it had received.
         DamagedLog = "damaged-log",
         /// The kernel is too old for volumes.
         OldKernel = "old-kernel",
@@ -149,43 +149,47 @@ codes! {
         /// The disk has no room for the volume.
         DiskFull = "disk-full",
         VolumeFull = "volume-full",
-        /// A full copy does not fit beside the old one, which only an operator may have dropped.
+        /// The volume has no room to receive all of the primary's data beside the old data. The old data is only
+        /// dropped at an operator's request.
         NoRoomForCopy = "no-room-for-copy",
         /// The disk of a volume has stopped answering.
         DiskStalled = "disk-stalled",
         /// btrfs has made the volume read-only after an error of its disk.
         DiskError = "disk-error",
-        /// The primary cannot read what it is to send. A colon and the error follow.
+        /// The primary cannot read the snapshot that it has to send. The code is followed by a colon and the error.
         PrimaryUnreadable = "primary-unreadable",
         /// Compose or Docker cannot tell what is to be imported.
         NoProject = "no-project",
         /// The snapshot has been deleted since it was listed.
         Expired = "expired",
-        /// The primary has to stop, to copy a new folder into its volume.
+        /// The primary has to stop so that a new folder can be imported into its volume.
         NewFolder = "new-folder",
-        /// This copy has not received a new folder yet. A colon and the folder follow.
+        /// This copy has not received a newly added folder yet. The code is followed by a colon and the folder.
         LacksFolder = "lacks-folder",
-        /// A folder that is to be imported does not exist. A colon and the folder follow.
+        /// A folder that is to be imported does not exist. The code is followed by a colon and the folder.
         NoFolder = "no-folder",
-        /// The image of a volume that this node has had is gone. A colon and the volume's name follow.
+        /// This node had a copy of the volume, but its image file is gone. The code is followed by a colon and the name
+        /// of the volume.
         NoImage = "no-image",
-        /// Other programs could go on writing to a folder that is to be replaced. A colon and their names follow.
+        /// Other programs could keep writing to a folder that sfha has to replace. The code is followed by a colon and
+        /// the names of these programs.
         FolderInUse = "folder-in-use",
-        /// A disk has no room for the files of a volume as plain folders. A colon and the folder follow.
+        /// A disk has no room to turn the files of a volume into plain folders. The code is followed by a colon, the
+        /// folder and the missing space, as in `no-room: /srv/wiki (+120M)`.
         NoRoom = "no-room",
-        /// The node lacks the locale of a database. A colon and its name follow.
+        /// The node lacks locales that a database uses. The code is followed by a colon and the names of these locales.
         NoLocale = "no-locale",
     }
 }
 
 impl DriverProblem {
-    /// The problem together with what it is about: `CODE: NAMES`.
+    /// Returns this problem with the names of what it concerns appended, as `CODE: NAMES`.
     #[must_use]
     pub fn about(&self, names: &str) -> Self {
         Self::Other(format!("{self}: {names}"))
     }
 
-    /// The reverse of [`Self::about`].
+    /// Splits the problem into its code and its names, which may be empty. This is the reverse of [`Self::about`].
     #[must_use]
     pub fn parts(&self) -> (Self, &str) {
         match self.as_str().split_once(": ").map(|(code, names)| (code.into(), names)) {
@@ -226,7 +230,8 @@ codes! {
         ArchiveFails = "archive-fails",
         /// A stop may end the server before it has saved its data. This `stop_timeout` would be enough.
         SlowSave = "slow-save",
-        /// Redis was promoted with a dump of this time, and has lost what was written since. This is shown for an hour.
+        /// Redis was promoted with an old dump, and has lost all later writes. `names` is the time of the dump. The
+        /// warning is shown for an hour.
         OldDump = "old-dump",
         /// At least this percentage of a volume is in use.
         VolumeFilling = "volume-filling",
@@ -238,9 +243,11 @@ codes! {
         Differs = "differs",
         /// Its upkeep fails with this problem.
         VolumeFails = "volume-fails",
-        /// These folders above replicated ones keep other users out on the primary, but not on this node.
+        /// The folders in `names`, which are parents of replicated folders, keep other users out on the primary. On
+        /// this node, every user can enter them.
         OpenParents = "open-parents",
-        /// The indexes of these databases were built with another version of glibc or ICU than this node has.
+        /// The indexes of the databases in `names` were built with a version of glibc or ICU that differs from this
+        /// node's.
         OtherCollation = "other-collation",
     }
 }

@@ -119,7 +119,9 @@ impl ClusterStatus {
         }
     }
 
-    /// With leases, a takeover needs the daemons of a majority. Corosync's vote alone makes it slow, and records no promotion.
+    /// Returns how many more daemons the cluster can lose, or `u32::MAX` if holders have no leases. With leases, a
+    /// takeover needs the daemons of a majority. If only Corosync's votes make up the majority, a takeover is slow and
+    /// no promotion can be recorded.
     fn spare_daemons(&self) -> u32 {
         if !matches!(self.quorum.holds_by, Some(HoldRule::Lease | HoldRule::QuorumAndLease)) {
             return u32::MAX;

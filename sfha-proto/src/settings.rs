@@ -28,34 +28,35 @@ pub struct SetParams<T> {
     pub dry_run: bool,
 }
 
-/// Also among the parameters of `service.add`.
+/// The settings of a service. These fields are also parameters of `service.add`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ServiceSettings {
     /// Names of preferred nodes, the best first.
     pub prefer: Option<Vec<String>>,
-    /// Names of the only nodes that may have it.
+    /// Names of the only nodes that may hold the service.
     pub only: Option<Vec<String>>,
-    /// Names of VIPs and services that it goes with.
+    /// Names of the VIPs and services that this service goes with.
     pub with: Option<Vec<String>>,
-    /// Whether it moves to another node after repeated failures.
+    /// Whether the service moves to another node after repeated failures.
     pub critical: Option<bool>,
-    /// Restarts on the same node before it moves.
+    /// How often the service is restarted on the same node before it moves.
     pub restarts: Option<u32>,
     pub start_timeout_ms: Option<u64>,
     pub stop_timeout_ms: Option<u64>,
-    /// Longest time that it runs on a node that is cut off.
+    /// The longest time that the service keeps running on a node that is cut off.
     pub cut_off_timeout_ms: Option<u64>,
-    /// For its OCF agent or its driver. Only these change. Never reported, because they may be secret.
+    /// Parameters for the service's OCF agent or driver. A request only changes the parameters that it names. They are
+    /// never reported, because they may be secret.
     pub parameters: BTreeMap<String, String>,
-    /// A unit for all other nodes.
+    /// The unit that runs on all nodes that do not hold the service.
     pub standby_unit: Option<String>,
-    /// Nodes whose copies no commit waits for.
+    /// The nodes with a far copy, for which the primary never waits.
     #[serde(rename = "async")]
     pub async_nodes: Option<Vec<String>>,
-    /// Each node has its own volumes and folders of a Compose project, and that is meant.
+    /// Confirms that each node is meant to have its own Docker volumes and folders for this Compose project.
     pub local_data: Option<bool>,
-    /// The same for these folders only.
+    /// Folders of a Compose project that are deliberately not replicated: each node has its own.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub exclude: Option<Vec<String>>,
     /// The folders of its volume. A request adds to them.

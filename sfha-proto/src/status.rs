@@ -66,10 +66,10 @@ pub struct ClusterStatus {
     /// Replicated services that were removed, and the nodes that still have sfha's settings for them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub releasing: BTreeMap<String, Vec<String>>,
-    /// What is being added, removed, restored, grown or restarted.
+    /// The operations that are under way or have just ended. Absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub operations: Vec<OperationStatus>,
-    /// The targets of alerts.
+    /// The targets of alerts. Absent if none is configured.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub alerts: Vec<crate::alert::AlertStatus>,
     /// Corosync's timeouts.
@@ -155,7 +155,7 @@ pub struct QuorumStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("nullable" = true))]
     pub device: Option<QuorumDevice>,
-    /// What a node needs to keep its resources. Absent from an older daemon.
+    /// What a node needs to keep its resources. Absent if the daemon is too old to report it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub holds_by: Option<HoldRule>,
 }
@@ -163,11 +163,12 @@ pub struct QuorumStatus {
 crate::code::codes! {
     /// What a node needs to keep its resources.
     HoldRule {
-        /// The cluster has fewer than three nodes, a quorum device, or a member whose release has no leases.
+        /// A holder needs quorum. This rule applies if the cluster has fewer than three nodes, a quorum device, or a
+        /// member whose release has no leases.
         Quorum = "quorum",
-        /// A missing node may run a release without leases.
+        /// A holder needs both quorum and the holder's lease, because a missing node may run a release without leases.
         QuorumAndLease = "quorum-and-lease",
-        /// A majority has answered it recently, whatever Corosync reports.
+        /// A holder needs the holder's lease: a majority must have answered it recently, whatever Corosync reports.
         Lease = "lease",
     }
 }
@@ -199,7 +200,7 @@ pub struct NodeStatus {
     pub daemon: bool,
     /// Whether it may run no resources.
     pub standby: bool,
-    /// Whether it only votes and relays.
+    /// Whether the node is a witness, which only votes and relays.
     #[serde(default)]
     #[schemars(extend("since" = crate::compat::V0_5))]
     pub witness: bool,
@@ -231,13 +232,14 @@ pub struct NodeStatus {
     /// The nodes to which packets as large as the mesh's MTU are lost, and the largest that arrive, in bytes.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub narrow_paths: BTreeMap<String, u32>,
-    /// The nodes behind its own router that it would lose with its line to the Internet.
+    /// The nodes that are behind the same router as this node, but that it only reaches at a public address. It would
+    /// lose them if its line to the Internet failed. Absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub needs_line_for: Vec<String>,
 }
 
 impl NodeStatus {
-    /// Whether the cluster may give it resources now.
+    /// Whether the cluster may currently give resources to this node.
     #[must_use]
     pub fn is_in_service(&self) -> bool {
         self.online && self.daemon && !self.standby && !self.witness
@@ -389,7 +391,8 @@ pub struct ServiceStatus {
     /// The containers of its Compose project that are in trouble, by their service in the project.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub container_problems: BTreeMap<String, ContainerProblem>,
-    /// Its Compose project shares something with another service, and nothing keeps the two together.
+    /// Present if the service's Compose project shares a folder, a network or a container with another service, and no
+    /// setting keeps the two on the same node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub missing_tie: Option<crate::readiness::MissingTie>,
     /// Nodes that do not have its unit, or have it masked. It never runs there.
@@ -434,7 +437,8 @@ pub struct ServiceStatus {
     /// The folders that its volume replicates.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub folders: Vec<String>,
-    /// By online node, when it last ran well there with its present version (RFC 3339). The time of a run that lasts is renewed hourly.
+    /// When the service last ran well with its current version on each node (RFC 3339), by node name. A node is left
+    /// out if it is offline or has no such run. While the service keeps running, the time is updated once an hour.
     #[serde(default)]
     pub proven_on: BTreeMap<String, String>,
     /// What it waits for before it starts.
@@ -474,11 +478,12 @@ crate::code::codes! {
     }
 }
 
-/// An `async` copy that is this far behind is a concern, as in the alert `SfhaCopyStale`.
+/// The lag from which a far copy does not count as keeping up. The alert `SfhaCopyStale` has the same limit.
 const MAX_ASYNC_LAG_MS: u64 = 60_000;
 
 impl ServiceStatus {
-    /// The copy is as current as it is meant to be.
+    /// Whether the copy is as current as it is meant to be: in sync or, for a far copy, less than a minute behind. A
+    /// far copy of a stopped service also counts. A copy with a pending task does not.
     #[must_use]
     pub fn keeps_up(&self, copy: &CopyStatus) -> bool {
         let follows = copy.state == CopyState::Following
@@ -487,7 +492,7 @@ impl ServiceStatus {
             && (self.is_in_sync(&copy.node) || (copy.is_async && (follows || self.stopped)))
     }
 
-    /// The copy runs, and keeps up.
+    /// Whether the copy is the primary or follows it, and also keeps up.
     #[must_use]
     pub fn works(&self, copy: &CopyStatus) -> bool {
         matches!(copy.state, CopyState::Primary | CopyState::Following) && self.keeps_up(copy)

@@ -22,36 +22,41 @@ pub struct VolumeStatus {
     pub editable: bool,
     /// Names of the snapshots to which the application can return, the oldest first.
     pub snapshots: Vec<String>,
-    /// Each of these snapshots was the last one before its primary failed.
+    /// The names of the snapshots that were each the last one before a primary failed, the newest first. Absent if
+    /// there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub before_crashes: Vec<String>,
-    /// What this node would write to its disk in a day like the last hour. It is absent for the first three minutes.
+    /// An estimate of the bytes that this copy writes to its node's disk per day, based on the last hour. Absent during
+    /// the first three minutes of measurement.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub written_bytes_per_day: Option<u64>,
-    /// That wear is high, and this `interval` would lower it.
+    /// A longer `interval` between snapshots that would lower `written_bytes_per_day`, in milliseconds. Absent unless
+    /// that figure is high and sfha has a longer interval to advise.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub advised_interval_ms: Option<u64>,
-    /// This copy writes more than a new one would, and syncs more slowly. `service rebuild` converts it.
+    /// `true` if this copy has an outdated layout, with which it writes more and syncs more slowly than a new copy
+    /// would. Absent otherwise. `sfha service rebuild` converts the copy.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub outdated_layout: bool,
-    /// The host's disk lacks this much room for that conversion, rounded up to whole gigabytes.
+    /// The bytes that the node's disk lacks to convert a copy with `outdated_layout`, rounded up to whole gibibytes.
+    /// Absent if there is enough room, or nothing to convert.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub conversion_lacks_bytes: Option<u64>,
-    /// This primary is copying a new folder into the volume.
+    /// The progress of copying a newly added folder into the volume. Only present on the primary, during that copying.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub precopy: Option<Transfer>,
-    /// The last few times that this node has deleted snapshots before their time, the oldest first.
+    /// The last few occasions on which this node deleted snapshots early, the oldest first. Absent if there were none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deletions: Vec<Deletion>,
 }
 
-/// A node has deleted snapshots that an operator could miss.
+/// One occasion on which a node deleted snapshots that an operator could otherwise have restored.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Deletion {
-    /// Unix time in seconds.
+    /// When the snapshots were deleted, as Unix time in seconds.
     pub at: i64,
     pub reason: DeletionReason,
-    /// The name of the oldest one.
+    /// The name of the oldest deleted snapshot.
     pub snapshot: String,
 }
 
@@ -60,9 +65,9 @@ crate::code::codes! {
     DeletionReason {
         /// An operator has deleted a kept snapshot.
         Forgotten = "forgotten",
-        /// The volume is almost full. This is reported once a day.
+        /// The volume was almost full. This reason is reported at most once a day.
         NoRoom = "no-room",
-        /// A full copy takes their place.
+        /// The snapshots were replaced by a full copy of the primary's data.
         Replaced = "replaced",
     }
 }
@@ -89,7 +94,8 @@ pub struct ListedVolume<'a> {
 pub struct Replicate {
     /// Those of a Compose project are added.
     pub folders: Vec<String>,
-    /// Without one, the volume has a third more than its data, and grows by itself.
+    /// The size of the volume. By default, the volume gets at least a third more than its data, and grows by itself. If
+    /// a node is too old for that, the default is a fixed size of three times the data.
     pub size_bytes: Option<u64>,
     pub max_lag_ms: Option<u64>,
 }
@@ -103,10 +109,11 @@ pub struct VolumePlan {
     #[serde(default)]
     pub auto_grow: bool,
     pub max_lag_ms: u64,
-    /// The entries of all folders.
+    /// The number of entries in all `folders`.
     #[serde(default)]
     pub files: u64,
-    /// Their file system does not show each change, so all contents are compared while the application is stopped.
+    /// Whether the import has to compare the contents of all files while the application is stopped. That is needed if
+    /// the timestamps of their file system do not show every change.
     #[serde(default)]
     pub compares: bool,
     /// All that get a copy.
@@ -115,14 +122,14 @@ pub struct VolumePlan {
     pub users: Vec<FolderUsers>,
 }
 
-/// What uses a folder on one node, besides the service that is to replicate it.
+/// The containers and programs that use a folder on one node, apart from the service that is to replicate the folder.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct FolderUsers {
     pub node: String,
     pub folder: String,
-    /// Docker's containers. sfha stops them while it replaces the folder, and starts them again.
+    /// The Docker containers that use the folder. sfha stops them while it replaces the folder, then starts them again.
     pub containers: Vec<String>,
-    /// Other processes. They see the old files, read-only, until they open the folder again.
+    /// The other programs that use the folder. They see the old files, read-only, until they open the folder again.
     pub programs: Vec<String>,
 }
 
@@ -130,14 +137,14 @@ pub struct FolderUsers {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Release {
     pub is_copying: bool,
-    /// Why its last attempt has failed.
+    /// Why the node's last attempt failed, if it did.
     pub problem: Option<DriverProblem>,
 }
 
 /// Result of `volume.releases`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Releases {
-    /// By name, the nodes that are not done and can tell.
+    /// The progress of each node that has not finished yet, by node name. A node that does not answer is left out.
     pub nodes: std::collections::BTreeMap<String, Release>,
 }
 
@@ -153,7 +160,7 @@ pub struct GrowParams {
 pub struct SnapshotParams {
     pub name: String,
     pub snapshot: String,
-    /// Only check that the snapshot is there. For a restore, it then stays for half an hour.
+    /// Only check that the snapshot exists. For a restore, the check also keeps the snapshot for half an hour.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub dry_run: bool,
 }

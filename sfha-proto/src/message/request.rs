@@ -191,22 +191,24 @@ requests! {
     VOLUME_RESTORE "volume.restore" VolumeRestore(SnapshotParams) -> "{}"
     /// Deletes a kept snapshot.
     VOLUME_FORGET "volume.forget" VolumeForget(SnapshotParams) -> "{}"
-    /// How far the nodes are with the volume of a removed service.
+    /// Reports how far each node is with turning the volume of a removed service into plain folders.
     VOLUME_RELEASES "volume.releases" VolumeReleases(NameParams) -> "Releases"
-    /// Adds a target of alerts, or gives it another URL.
+    /// Adds a target of alerts, or changes the URL of an existing target.
     ALERT_ADD "alert.add" AlertAdd(AlertAddParams) -> "Applied"
-    /// Its waiting messages are dropped.
+    /// Removes a target of alerts, and drops the messages that were waiting for it.
     ALERT_REMOVE "alert.remove" AlertRemove(NameParams) -> "Applied"
     /// Has each node send a test message.
     ALERT_TEST "alert.test" AlertTest(AlertTestParams) -> "AlertsTested"
-    /// Adds a service, and a VIP that goes with it: both, or neither. Unlike with `service.add`, the application runs while its files
-    /// are copied. The `operation.*` methods respond once the cluster has recorded the request. The status shows its steps.
+    /// Adds a service, and optionally a VIP that goes with it: either both are added, or neither. Unlike with
+    /// `service.add`, the application keeps running while its files are copied. Each `operation.*` method responds once
+    /// the cluster has recorded the operation, and the status then shows its steps.
     OPERATION_ADD "operation.add" OperationAdd(AdditionParams) -> "Begun"
-    /// Adds the Compose projects of this node, one after the other, with all that they share.
+    /// Adds the Compose projects of this node as services, one after the other, along with the folders that they share.
     OPERATION_PROTECT "operation.protect" OperationProtect(ProtectParams) -> "ProtectPlan"
-    /// Moves groups to each of their nodes, and back.
+    /// Runs a drill: moves each group of resources to each other node that may hold it, and back.
     OPERATION_DRILL "operation.drill" OperationDrill(DrillParams) -> "DrillReport"
-    /// Unlike with `service.remove`, the application runs while its files are copied. Either cancels an addition.
+    /// Removes a service. Unlike with `service.remove`, the application keeps running while its files are copied. Both
+    /// methods cancel an addition of the service that is still under way.
     OPERATION_REMOVE "operation.remove" OperationRemove(NameParams) -> "Begun"
     /// Stops a service, returns its volume to a snapshot, and starts it again.
     OPERATION_RESTORE "operation.restore" OperationRestore(SnapshotParams) -> "Begun"
@@ -250,7 +252,7 @@ mod tests {
             let (name, reencode) = METHODS.iter().find(|(name, _)| *name == line.method).unwrap();
             line.params = reencode(line.params);
             let mut expected: serde_json::Value = serde_json::from_str(expected).unwrap();
-            // Every release takes an absent setting for `null`.
+            // Every release treats an absent setting like `null`.
             if [method::SERVICE_ADD, method::SERVICE_CHECK].contains(name) {
                 expected["params"].as_object_mut().unwrap().retain(|_, value| !value.is_null());
             }
