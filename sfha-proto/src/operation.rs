@@ -29,7 +29,7 @@ pub struct OperationStatus {
     pub snapshot: Option<String>,
     /// Why the operation has failed; `null` unless `step` is `failed`.
     pub problem: Option<OperationProblem>,
-    /// The error with which a step was refused; `null` unless `problem` is `refused`.
+    /// The error with which the last step of a failed operation was refused; `null` if that step was not refused.
     pub error: Option<Failure>,
     /// The trials of a drill, with their results so far. Absent unless `kind` is `drill`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
