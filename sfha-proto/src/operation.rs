@@ -154,7 +154,8 @@ codes! {
         NotStopped = "not-stopped",
         /// The primary was lost before its files were changed.
         PrimaryLost = "primary-lost",
-        /// The primary was lost before a copy was known to have the restored files.
+        /// The restore was interrupted, so it is unknown whether the service has the restored files. The primary was
+        /// lost or did not answer in time, or an operator started the service meanwhile.
         Unconfirmed = "unconfirmed",
         /// The copies would not work after a restart.
         BadSettings = "bad-settings",
