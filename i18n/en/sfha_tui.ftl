@@ -3826,6 +3826,7 @@ driver-problem = { $problem ->
         [no-folder] the files of { $names } are not on this node; put them back, or create the folder if it is meant to be empty. A service does not start again from empty folders alone
         [no-image] /var/lib/sfha-volumes/{ $names }.img is missing; mount its disk, or if it is lost for good, delete /var/lib/sfha/volumes/{ $names }.json to get a new copy
         [folder-in-use] { $names } could go on writing to the old files; stop these programs, or leave the folder, while sfha replaces it
+        [folder-changed] another program wrote to { $names } during the import; stop that program, because the application will no longer use this folder
         [no-room] the disk lacks room for the files as plain folders; free space for { $names }
         [disk-stalled] the disk that has its data does not answer; run dmesg there. The copy recovers when the disk does
         [disk-error] the disk of /var/lib/sfha-volumes is full or has failed a write; run df and dmesg there. sfha mounts the volume again once no program uses it

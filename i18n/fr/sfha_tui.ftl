@@ -3844,6 +3844,7 @@ driver-problem = { $problem ->
         [no-folder] les fichiers de { $names } ne sont pas sur ce nœud ; remettez-les en place, ou créez le dossier s’il doit être vide. Un service ne redémarre pas si tous ses dossiers sont vides
         [no-image] /var/lib/sfha-volumes/{ $names }.img est introuvable ; montez son disque ou, s’il est définitivement perdu, supprimez /var/lib/sfha/volumes/{ $names }.json pour obtenir une nouvelle copie
         [folder-in-use] les anciens fichiers pourraient encore être modifiés par { $names } ; arrêtez ces programmes, ou quittez le dossier, le temps que sfha le remplace
+        [folder-changed] un autre programme a écrit dans { $names } pendant l’import ; arrêtez-le, car l’application n’utilisera plus ce dossier
         [no-room] le disque manque de place pour remettre les fichiers dans des dossiers ordinaires ; libérez de l’espace pour { $names }
         [disk-stalled] le disque de ses données ne répond plus ; consultez dmesg sur ce nœud. La copie repartira avec le disque
         [disk-error] le disque de /var/lib/sfha-volumes est plein ou a refusé une écriture ; consultez df et dmesg sur ce nœud. sfha remontera le volume dès qu’aucun programme ne l’utilisera

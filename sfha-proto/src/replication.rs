@@ -174,6 +174,9 @@ codes! {
         /// Other programs could keep writing to a folder that sfha has to replace. The code is followed by a colon and
         /// the names of these programs.
         FolderInUse = "folder-in-use",
+        /// Another program wrote to an anonymous Docker volume at the end of its import. The code is followed by a colon
+        /// and the folder of that volume.
+        FolderChanged = "folder-changed",
         /// A disk has no room to turn the files of a volume into plain folders. The code is followed by a colon, the
         /// folder and the missing space, as in `no-room: /srv/wiki (+120M)`.
         NoRoom = "no-room",

@@ -7,10 +7,10 @@ use std::process::Command;
 
 use anyhow::{Context as _, Result, anyhow, ensure};
 use sfha_core::config::volume::Size;
-use sfha_proto::replication::DriverProblem::NoFolder;
+use sfha_proto::replication::DriverProblem::{FolderChanged, NoFolder};
 
 use super::image::Image;
-use super::mirror::{Meter, Mirror};
+use super::mirror::{Fingerprint, Meter, Mirror};
 use super::originals::WRITE_TIMEOUT;
 use super::precopy::{self, Mirrors, Purpose, Route};
 use super::reserve::Space;
@@ -181,9 +181,11 @@ impl Writer<'_> {
         btrfs::snapshot(&subvolume, &preview, btrfs::Access::ReadOnly)?;
         let routes = routes(&new, origins, &scratch)?;
         check_origins(&new, origins, &self.settings().unit)?;
+        let mut copied_origins = Vec::new();
         for Route { folder, from, to } in &routes {
             let mirror = mirrors.entry(folder.clone()).or_default();
             if origins.contains_key(folder) {
+                copied_origins.push(Fingerprint::take(from)?);
                 mirror.finish(from, to, &Meter::default())?;
             } else {
                 let original =
@@ -191,8 +193,11 @@ impl Writer<'_> {
                 copy_difference(&original, mirror, to)?;
             }
         }
-        // Nothing has kept a new user out of an origin during the last pass.
+        // Nothing has kept a new user out of an origin during the last pass, and that user may have left again.
         check_origins(&new, origins, &self.settings().unit)?;
+        for origin in copied_origins {
+            ensure!(origin.is_current()?, FolderChanged.about(&origin.folder.to_string_lossy()));
+        }
         for absent in new.iter().filter(|folder| routes.iter().all(|it| it.folder != **folder)) {
             ensure!(!mirrors.contains_key(absent), NoFolder.about(absent));
             fs::create_dir_all(folders::inside(&scratch, absent))?;

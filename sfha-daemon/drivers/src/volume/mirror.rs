@@ -68,6 +68,45 @@ pub fn has_reliable_times(path: &Path) -> bool {
     statfs::statfs(path).is_ok_and(|it| reliable.contains(&it.filesystem_type()))
 }
 
+/// Tells whether a program has changed a folder since a given moment. It does not see writes to files that were
+/// already mapped at that moment.
+pub struct Fingerprint<'a> {
+    pub folder: &'a Path,
+    hasher: RandomState,
+    sum: u64,
+}
+
+impl<'a> Fingerprint<'a> {
+    pub fn take(folder: &'a Path) -> Result<Self> {
+        let hasher = RandomState::new();
+        let sum = sum_of_stamps(&hasher, folder)?;
+        await_next_tick(folder.metadata()?.ctime_nsec() == 0);
+        Ok(Self { folder, hasher, sum })
+    }
+
+    pub fn is_current(&self) -> Result<bool> {
+        Ok(sum_of_stamps(&self.hasher, self.folder)? == self.sum)
+    }
+}
+
+fn sum_of_stamps(hasher: &RandomState, folder: &Path) -> Result<u64> {
+    tree::walk(folder).try_fold(0_u64, |sum, entry| {
+        let (path, found) = entry?;
+        Ok(sum.wrapping_add(stamp(hasher, &path, &found)))
+    })
+}
+
+/// A number that changes with each change of an entry.
+fn stamp(hasher: &RandomState, name: &Path, found: &Metadata) -> u64 {
+    let times = (found.mtime(), found.mtime_nsec(), found.ctime(), found.ctime_nsec());
+    hasher.hash_one((name.as_os_str(), found.ino(), found.len(), times))
+}
+
+/// Waits until a change gives a file another ctime than any earlier change did.
+fn await_next_tick(counts_seconds: bool) {
+    std::thread::sleep(TICK + Duration::from_secs(counts_seconds.into()));
+}
+
 /// What is known about the copy of one folder. Entries that are not known to be equal are compared with their source.
 #[derive(Default)]
 pub struct Mirror {
@@ -93,7 +132,7 @@ impl Mirror {
         }
         // A write to a mapped page only changes the ctime if the page was clean.
         system::sync_disk(&Direct::open(from)?)?;
-        std::thread::sleep(TICK + Duration::from_secs(counts_seconds.into()));
+        await_next_tick(counts_seconds);
         self.pass(from, to, Some(settled), meter).inspect(|()| self.is_complete = true)
     }
 
@@ -118,8 +157,7 @@ impl Mirror {
     }
 
     fn stamp(&self, name: &Path, found: &Metadata) -> u64 {
-        let times = (found.mtime(), found.mtime_nsec(), found.ctime(), found.ctime_nsec());
-        self.hasher.hash_one((name.as_os_str(), found.ino(), found.len(), times))
+        stamp(&self.hasher, name, found)
     }
 
     fn pass(&mut self, from: &Path, to: &Path, settled: Option<HashSet<u64>>, meter: &Meter) -> Result<()> {

@@ -317,6 +317,28 @@ fn a_program_that_enters_an_anonymous_volume_during_the_last_pass_fails_the_impo
 
 #[test]
 #[ignore = "needs root"]
+fn a_brief_write_to_an_anonymous_volume_during_the_last_pass_fails_the_import() {
+    drop(new_volume("/srv/b"));
+    sh("mkdir /srv/a /srv/anonymous; echo first >/srv/anonymous/file; touch -d @0 /srv/anonymous/file");
+    let store = open(&["/srv/a", "/srv/b"]);
+    let origins = BTreeMap::from([("/srv/a".to_owned(), "/srv/anonymous".to_owned())]);
+    let mut drafts = Mirrors::new();
+    store.writer().draft(&origins, &mut drafts, &Meter::default()).unwrap();
+    // The open file holds the last pass up until the shell has ended. Its write keeps the size and the mtime.
+    let wait = "echo; until mountpoint -q /srv/b; do :; done";
+    let write = "echo later >/srv/anonymous/file; touch -d @0 /srv/anonymous/file";
+    let mut writer = waiting_shell("exec 3>>/srv/b/file", &format!("{wait}; {write}"));
+    go_on(&mut writer);
+    assert_eq!(refusal(store.writer().finish(&origins, &mut drafts)), "folder-changed: /srv/anonymous");
+    writer.wait().unwrap();
+
+    store.writer().import(&origins, &Meter::default()).unwrap();
+    store.writer().lead(1).unwrap();
+    assert_eq!(sh("cat /srv/a/file /srv/b/file"), "later\nfirst");
+}
+
+#[test]
+#[ignore = "needs root"]
 fn a_program_that_always_has_some_file_open_holds_up_no_import() {
     let store = new_volume("/srv/a");
     let write =

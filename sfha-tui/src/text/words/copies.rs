@@ -181,8 +181,14 @@ pub fn advice(service: &ServiceStatus) -> Vec<(Tone, String)> {
     let name = service.name.as_str();
     let may_come = |copy: &CopyStatus| {
         let problem = copy.problem.as_ref().map(|it| it.parts().0);
-        let is_intact =
-            matches!(problem, Some(DriverProblem::ReplicaRefusesLogin | DriverProblem::FolderInUse));
+        let is_intact = matches!(
+            problem,
+            Some(
+                DriverProblem::ReplicaRefusesLogin
+                    | DriverProblem::FolderInUse
+                    | DriverProblem::FolderChanged
+            )
+        );
         service.is_in_sync(&copy.node) && (copy.state == CopyState::Starting || is_intact)
     };
     let is_held_back = |copy: &CopyStatus| {
