@@ -35,13 +35,14 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
+use clap::ValueEnum as _;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
 use crate::cluster::{Cluster, MAX_WAIT, Usage, usage};
 use crate::lab::{AddressWatcher, Lab, ProbeReport, Prober, WatchReport};
 
-pub use page::{write, write_part};
+pub use page::write;
 pub use report::{Limit, Report};
 pub use series::Series;
 
@@ -97,10 +98,17 @@ pub enum Part {
     Console,
 }
 
-/// Measures these parts, with progress on standard error. What was measured before one fails is in the report, too.
-pub fn run(plan: Plan, parts: &[Part]) -> (Report, Result<()>) {
+impl Part {
+    /// The name that `--only` takes.
+    pub fn name(self) -> String {
+        self.to_possible_value().map(|it| it.get_name().to_owned()).unwrap_or_default()
+    }
+}
+
+/// Measures one part, with progress on standard error. If the part fails, the report has what was measured until then.
+pub fn run(plan: Plan, part: Part) -> (Report, Result<()>) {
     let mut report = Report::new(plan);
-    let outcome = parts.iter().try_for_each(|part| match part {
+    let outcome = match part {
         Part::Faults => faults(plan, &mut report),
         Part::Services => services::run(plan, &mut report),
         Part::Databases => databases::run(plan, &mut report),
@@ -118,7 +126,7 @@ pub fn run(plan: Plan, parts: &[Part]) -> (Report, Result<()>) {
         Part::Wireguard => wireguard::run(plan, &mut report),
         Part::Decisions => decisions::run(plan, &mut report),
         Part::Console => console::run(plan, &mut report),
-    });
+    };
     (report, outcome)
 }
 

@@ -1,4 +1,4 @@
-//! The figures of the last whole run, in the page that people read: `docs/benchmarks.md`.
+//! Writes the figures of each part into its own section of `docs/benchmarks.md`.
 
 use std::fmt::Write as _;
 use std::fs;
@@ -10,70 +10,61 @@ use sfha_daemon::storage::files::write_atomic;
 
 use super::{Part, Report};
 
-const BEGIN: &str = "<!-- Written by `make bench`. -->\n";
-const END: &str = "<!-- End of what `make bench` writes. -->\n";
-
-/// Beside the page.
+/// The picture of [`Part::Faults`], relative to the page.
 const PICTURE: &str = "pictures/benchmarks.svg";
 
-/// Programs whose version decides about the figures.
-const PACKAGES: [&str; 4] = ["corosync", "keepalived", "pacemaker", "wireguard-go"];
+/// Returns the packages whose versions decide the figures of a part, or `None` if the page does not show that part.
+fn packages(part: Part) -> Option<&'static [&'static str]> {
+    Some(match part {
+        Part::Faults => &["corosync", "keepalived", "pacemaker"],
+        Part::Services => &["corosync", "pacemaker"],
+        Part::Databases => &["postgresql-15", "patroni"],
+        Part::Volumes => &["btrfs-progs"],
+        Part::LargeVolumes => &["btrfs-progs", "rsync"],
+        Part::Sites => &["keepalived", "pacemaker", "patroni"],
+        Part::ManyVips => &["keepalived"],
+        Part::ManyServices => &["systemd"],
+        Part::Rest | Part::Holding | Part::Scale | Part::Alarms => &["corosync"],
+        Part::Wireguard => &["wireguard-go"],
+        Part::Server | Part::Peers | Part::Console => &[],
+        Part::Decisions => return None,
+    })
+}
 
-/// Puts the figures of a whole run into the page, between its two marks, and the picture beside it.
+/// Replaces the figures of one part, which stand between its two marks. `report` has only that part.
 ///
 /// # Errors
-/// No marks, or a file that cannot be written; the page is then as it was.
-pub fn write(page: &Path, report: &Report) -> Result<()> {
+/// The page lacks the marks, or a file cannot be written. The page is then unchanged.
+pub fn write(page: &Path, report: &Report, part: Part) -> Result<()> {
+    let Some(packages) = packages(part) else { return Ok(()) };
     let text = fs::read_to_string(page).with_context(|| page.display().to_string())?;
-    let day = jiff::Zoned::now().date();
-    let body = format!(
-        "\n## Last run: {day}\n\n{}\n\n![All measured values of the comparison]({PICTURE})\n\n{}\n",
-        machine(&PACKAGES),
-        report.summary()
-    );
-    let text = replaced(&text, &body, [BEGIN, END]).with_context(|| page.display().to_string())?;
-    let picture = page.with_file_name(PICTURE);
-    put(&picture, &report.picture())?;
+    let Report { version, runs, idle_s, .. } = report;
+    let method = match part {
+        Part::Rest => format!("Means over {idle_s} s"),
+        Part::LargeVolumes => format!("One run; wear over {idle_s} s"),
+        Part::Scale | Part::Peers | Part::Alarms => "One run: median (worst)".to_owned(),
+        Part::Holding | Part::Wireguard | Part::Console => format!("{runs} runs: median (worst)"),
+        _ => format!("{runs} runs: median (worst), milliseconds"),
+    };
+    let (day, machine) = (jiff::Zoned::now().date(), machine(packages));
+    let body = format!("\nsfha {version}, {day}: {machine}\n\n{method}\n{}\n", report.summary());
+    let text = replaced(&text, &body, part).with_context(|| page.display().to_string())?;
+    if part == Part::Faults {
+        put(&page.with_file_name(PICTURE), &report.picture())?;
+    }
     put(page, &text)
 }
 
-/// The same for a part that has a place of its own, and may have run alone. Does nothing for any other.
-///
-/// # Errors
-/// As [`write()`].
-pub fn write_part(page: &Path, report: &Report, part: Part) -> Result<()> {
-    let (title, packages, tables): (_, &[&str], _) = match part {
-        Part::Databases => ("PostgreSQL", &["postgresql-15", "patroni"], super::databases::tables(report)),
-        Part::Volumes => ("Volumes", &["btrfs-progs"], super::volumes::tables(report)),
-        Part::LargeVolumes => {
-            ("Large volumes", &["btrfs-progs", "rsync"], super::large_volumes::table(report))
-        }
-        Part::Server => ("Server", &[], super::server::tables(report)),
-        Part::Sites => ("Sites", &["keepalived", "pacemaker", "patroni"], super::sites::table(report)),
-        Part::ManyVips => ("Many VIPs", &["keepalived"], super::many::table(report)),
-        Part::ManyServices => ("Many services", &["systemd"], super::many_services::table(report)),
-        Part::Rest => ("At rest", &["corosync"], super::rest::table(report)),
-        _ => return Ok(()),
-    };
-    let text = fs::read_to_string(page).with_context(|| page.display().to_string())?;
-    let (day, machine, runs) = (jiff::Zoned::now().date(), machine(packages), report.runs);
-    let method = if part == Part::Rest {
-        format!("Means over {} s", report.idle_s)
-    } else if part == Part::LargeVolumes {
-        format!("One run; wear over {} s", report.idle_s)
-    } else {
-        format!("{runs} runs: median (worst), milliseconds")
-    };
-    let body = format!("\n{day}: {machine}\n\n{method}\n{tables}\n");
-    let (begin, end) =
-        (format!("<!-- {title}: written by `make bench`. -->\n"), format!("<!-- End of {title}. -->\n"));
-    put(page, &replaced(&text, &body, [&begin, &end]).with_context(|| page.display().to_string())?)
+fn marks(part: Part) -> [String; 2] {
+    let name = part.name();
+    [format!("<!-- {name}: written by `make bench`. -->\n"), format!("<!-- End of {name}. -->\n")]
 }
 
-fn replaced(text: &str, body: &str, [begin, end]: [&str; 2]) -> Result<String> {
-    let (before, rest) = text.split_once(begin).context("has no place for the figures")?;
-    let (_, after) = rest.split_once(end).context("its place for the figures has no end")?;
-    ensure!(!after.contains(begin), "has two places for the figures");
+fn replaced(text: &str, body: &str, part: Part) -> Result<String> {
+    let [begin, end] = marks(part);
+    let (before, rest) = text.split_once(&begin).context("has no place for the figures")?;
+    let (_, after) = rest.split_once(&end).context("its place for the figures has no end")?;
+    ensure!(!after.contains(&begin), "has two places for the figures");
     Ok(format!("{before}{begin}{body}{end}{after}"))
 }
 
@@ -101,14 +92,25 @@ fn machine(packages: &[&str]) -> String {
 
 #[cfg(test)]
 mod tests {
+    use clap::ValueEnum as _;
+
     use super::*;
 
     #[test]
-    fn only_what_is_between_the_marks_is_replaced() {
-        let page = format!("# Title\n{BEGIN}old\n{END}tail\n");
-        let new = replaced(&page, "new\n", [BEGIN, END]).expect("a page with its marks");
-        assert_eq!(new, format!("# Title\n{BEGIN}new\n{END}tail\n"));
-        replaced("# Title\n", "new\n", [BEGIN, END]).expect_err("no marks");
-        replaced(&format!("{BEGIN}old"), "new\n", [BEGIN, END]).expect_err("no end");
+    fn only_what_is_between_the_marks_of_a_part_is_replaced() {
+        let page = |own| {
+            format!("{}text\n{}", marks(Part::ManyServices).join("old\n"), marks(Part::Services).join(own))
+        };
+        assert_eq!(replaced(&page("old\n"), "new\n", Part::Services).ok(), Some(page("new\n")));
+        replaced(&page("old\n"), "new\n", Part::Faults).expect_err("no marks");
+        replaced(&marks(Part::Faults)[0], "new\n", Part::Faults).expect_err("no end");
+    }
+
+    #[test]
+    fn the_page_has_one_place_for_each_part_that_it_shows() {
+        let page = fs::read_to_string(crate::pages::root().join("docs/benchmarks.md")).expect("the page");
+        for part in Part::value_variants() {
+            assert_eq!(replaced(&page, "", *part).is_ok(), packages(*part).is_some(), "{part:?}");
+        }
     }
 }

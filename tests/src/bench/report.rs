@@ -43,13 +43,21 @@ pub struct Limit {
 }
 
 impl Report {
-    pub(super) fn new(plan: Plan) -> Self {
+    /// An empty report.
+    pub fn new(plan: Plan) -> Self {
         Self {
             schema: 1,
             version: env!("CARGO_PKG_VERSION").to_owned(),
             runs: plan.runs,
             idle_s: plan.idle.as_secs(),
             series: BTreeMap::new(),
+        }
+    }
+
+    /// Adds the series of another part.
+    pub fn merge(&mut self, other: Self) {
+        for (system, series) in other.series {
+            self.series.entry(system).or_default().extend(series);
         }
     }
 
@@ -104,13 +112,10 @@ impl Report {
         limits.chain(console).collect()
     }
 
-    /// What a page needs, in Markdown: the comparison, the main figures, and the limits that are missed.
+    /// What the page shows, in Markdown: the main figures, and the limits that are missed.
     pub fn summary(&self) -> String {
-        let mut text = self.head();
-        self.add_rows(&mut text, HEADLINES);
-        let limits = self.limits();
-        let missed: Vec<_> = limits.iter().filter(|limit| !limit.kept).collect();
-        let _ = writeln!(text, "\n{} of {} limits are kept.", limits.len() - missed.len(), limits.len());
+        let mut text = self.tables(&self.rows(HEADLINES));
+        let missed: Vec<_> = self.limits().into_iter().filter(|limit| !limit.kept).collect();
         if !missed.is_empty() {
             text.push_str("\n| missed limit | at most | measured |\n|---|---|---|\n");
         }
@@ -121,45 +126,47 @@ impl Report {
         text
     }
 
-    fn head(&self) -> String {
-        let mut text = format!("sfha {}, {} runs: median (worst), milliseconds\n", self.version, self.runs);
-        text.push_str(&self.compared());
-        text.push_str(&self.services());
-        text.push_str(&self.resting());
-        text.push_str(&self.alarms());
-        text.push_str("\n| sfha | median (worst) |\n|---|---|\n");
-        text
+    /// The tables of all parts that were measured. `rows` are the single figures that follow them.
+    fn tables(&self, rows: &str) -> String {
+        let tables = [
+            Self::compared,
+            Self::services,
+            Self::resting,
+            Self::alarms,
+            super::databases::tables,
+            super::volumes::tables,
+            super::large_volumes::table,
+            super::server::tables,
+            super::sites::table,
+            super::many::table,
+            super::many_services::table,
+            super::rest::table,
+        ];
+        let head = if rows.is_empty() { "" } else { "\n| figure | median (worst) |\n|---|---|\n" };
+        tables.map(|table| table(self)).concat() + head + rows
     }
 
-    fn add_rows(&self, text: &mut String, rows: &[Row]) {
-        for (system, name, what) in rows.iter().filter(|(system, name, _)| self.get(system, name).is_some()) {
-            let _ = writeln!(text, "| {what} | {} |", self.cell(system, name));
-        }
+    fn rows(&self, rows: &[Row]) -> String {
+        let row =
+            |(system, name, what): &Row| Some(format!("| {what} | {} |\n", show(self.get(system, name)?)));
+        rows.iter().filter_map(row).collect()
     }
 
     /// All figures and limits, in Markdown.
     pub fn table(&self) -> String {
-        let mut text = self.head();
-        self.add_rows(&mut text, HEADLINES);
-        self.add_rows(&mut text, DETAILS);
+        let mut rows = self.rows(&[HEADLINES, DETAILS].concat());
         for row in console::rows().filter(|row| self.get("console", &row.name).is_some()) {
-            let _ = writeln!(text, "| {} | {} |", row.what, self.cell("console", &row.name));
+            let _ = writeln!(rows, "| {} | {} |", row.what, self.cell("console", &row.name));
         }
         let medians = self.get("sfha", "cut_gap").and_then(Series::median);
         if let Some((gap, bare)) =
             medians.zip(self.get("sfha", "corosync_detection").and_then(Series::median))
         {
             let _ =
-                writeln!(text, "| power cut: VIP unavailable : Corosync's detection | {:.2} |", gap / bare);
+                writeln!(rows, "| power cut: VIP unavailable : Corosync's detection | {:.2} |", gap / bare);
         }
-        text.push_str(&super::databases::tables(self));
-        text.push_str(&super::volumes::tables(self));
-        text.push_str(&super::large_volumes::table(self));
-        text.push_str(&super::server::tables(self));
-        text.extend(
-            [super::sites::table, super::many::table, super::many_services::table, super::rest::table]
-                .map(|table| table(self)),
-        );
+        let mut text = format!("sfha {}, {} runs: median (worst), milliseconds\n", self.version, self.runs);
+        text.push_str(&self.tables(&rows));
         text.push_str("\n| limit | measured | kept |\n|---|---|---|\n");
         for limit in self.limits() {
             let kept = if limit.kept { "yes" } else { "**no**" };
@@ -301,7 +308,7 @@ mod tests {
         );
         assert!(table.contains("**no**"), "{table}");
         let summary = report.summary();
-        let missed = "0 of 1 limits are kept.\n\n| missed limit | at most | measured |\n|---|---|---|\n\
+        let missed = "| 0.50 | – | – |\n\n| missed limit | at most | measured |\n|---|---|---|\n\
                       | clean stop: VIP unavailable, ms | 100 | 101 |\n";
         assert!(summary.ends_with(missed), "{summary}");
     }

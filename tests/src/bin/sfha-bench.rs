@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::{Parser, ValueEnum as _};
-use sfha_tests::bench::{Part, Plan, run, write, write_part};
+use sfha_tests::bench::{Part, Plan, Report, run, write};
 
 /// Measures sfha in labs of its own, and keepalived and Pacemaker on the same nodes
 #[derive(Debug, Parser)]
@@ -29,7 +29,7 @@ struct Arguments {
     /// Nodes of the big cluster
     #[arg(long, default_value_t = 16, value_parser = clap::value_parser!(u8).range(3..=16))]
     nodes: u8,
-    /// Write the figures of a whole run into this page, and a picture beside it
+    /// Write the figures of each part into this page; ignored with --quick or --without-peers
     #[arg(long, value_name = "FILE")]
     write: Option<PathBuf>,
     /// Print one JSON document
@@ -49,29 +49,26 @@ fn main() -> ExitCode {
         Plan { runs: arguments.runs.max(1), idle: arguments.idle, peers, nodes }
     };
     let parts = if arguments.only.is_empty() { Part::value_variants() } else { &arguments.only };
-    let whole = !arguments.quick && peers && arguments.only.is_empty();
-    let (report, outcome) = run(plan, parts);
+    let page = arguments.write.filter(|_| peers && !arguments.quick);
+    let (mut report, mut failed) = (Report::new(plan), Vec::new());
+    for part in parts {
+        let (measured, outcome) = run(plan, *part);
+        if let Err(error) = outcome.and_then(|()| page.iter().try_for_each(|it| write(it, &measured, *part)))
+        {
+            eprintln!("bench: {}: {error:#}", part.name());
+            failed.push(format!("--only {}", part.name()));
+        }
+        report.merge(measured);
+    }
     if arguments.json {
         let document = serde_json::json!({"report": report, "limits": report.limits()});
         println!("{document:#}");
     } else {
         println!("{}", report.table());
     }
-    let write_parts = |page| parts.iter().try_for_each(|part| write_part(page, &report, *part));
-    let written = outcome.and_then(|()| match &arguments.write {
-        Some(page) if whole => write(page, &report).and_then(|()| write_parts(page)),
-        Some(page) if peers && !arguments.quick => write_parts(page),
-        Some(page) => {
-            eprintln!("bench: {} stays as it is: this was no whole run", page.display());
-            Ok(())
-        }
-        None => Ok(()),
-    });
-    match written {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(error) => {
-            eprintln!("bench: {error:#}");
-            ExitCode::FAILURE
-        }
+    if failed.is_empty() {
+        return ExitCode::SUCCESS;
     }
+    eprintln!("bench: some parts have failed; repeat them with {}", failed.join(" "));
+    ExitCode::FAILURE
 }
