@@ -43,6 +43,7 @@ mod report;
 mod reserve;
 mod room;
 mod server;
+mod sources;
 mod spool;
 mod store;
 mod stream;

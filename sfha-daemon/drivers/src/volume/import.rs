@@ -1,6 +1,5 @@
 //! Copies folders of this node into its volume. Only the primary of the cluster's record may do that.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 use std::process::Command;
@@ -14,6 +13,7 @@ use super::mirror::{Fingerprint, Meter, Mirror};
 use super::originals::WRITE_TIMEOUT;
 use super::precopy::{self, Mirrors, Purpose, Route};
 use super::reserve::Space;
+use super::sources::{self, Origins};
 use super::store::{IMPORT, Store, Writer};
 use super::{folders, room, survey, tree};
 use crate::plan::Reason;
@@ -27,9 +27,6 @@ use crate::system::output;
 use crate::{btrfs, discard};
 
 const PREVIEW: &str = "preview";
-
-/// For each folder whose files are still at another path, that path.
-pub type Origins = BTreeMap<String, String>;
 
 /// Returns the routes of the `new` folders into `scratch`. Folders that do not exist are left out.
 fn routes(new: &[String], origins: &Origins, scratch: &Path) -> Result<Vec<Route>> {
@@ -64,13 +61,14 @@ fn create_subvolume(path: &Path) -> Result<()> {
 
 /// Runs one pass of the precopy for a new service. The image file has a provisional name until the service exists.
 pub fn precopy_first(
-    image: &Image,
+    name: &str,
     settings: &Settings,
     origins: &Origins,
     mirrors: &mut Mirrors,
     meter: &Meter,
 ) -> Result<()> {
-    let (scratch, volume) = (image.top.join(IMPORT), &settings.volume);
+    let (image, volume) = (Image::of(name), &settings.volume);
+    let (scratch, origins) = (image.top.join(IMPORT), &sources::recall(name, &volume.folders, origins)?);
     let routes = routes(&volume.folders, origins, &scratch)?;
     if mirrors.is_empty() {
         let needed = if volume.auto_grow { Size::with_margin(needed_bytes(&routes)).0 } else { 0 };
@@ -143,7 +141,12 @@ impl Writer<'_> {
     /// Adds the folders that the volume lacks, all in one snapshot.
     pub fn import(&self, origins: &Origins, meter: &Meter) -> Result<()> {
         self.tidy_import()?;
+        let origins = &match self.state().newest() {
+            None => sources::recall(&self.name, &self.lacking_folders(), origins)?,
+            Some(_) => origins.clone(),
+        };
         if self.check_importable()?.is_empty() {
+            sources::forget(&self.name);
             return Ok(());
         }
         primary::begin_import(self)?;
@@ -151,7 +154,7 @@ impl Writer<'_> {
             self.draft(origins, mirrors, meter)?;
             self.finish(origins, mirrors)
         });
-        imported.and(primary::seal(self)).and(self.tidy_import())
+        imported.and(primary::seal(self)).and(self.tidy_import()).inspect(|()| sources::forget(&self.name))
     }
 
     /// Makes a first copy of the folders, the draft, unless a precopy has done so. Programs other than the application

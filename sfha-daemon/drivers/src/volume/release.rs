@@ -17,7 +17,7 @@ use super::originals::WRITE_TIMEOUT;
 use super::precopy::{self, Mirrors, Purpose, Route};
 use super::reserve::{Space, is_full};
 use super::store::{Store, Writer, lock};
-use super::{folders, image, inventory, open_files, parents, spool, survey, tree};
+use super::{folders, image, inventory, open_files, parents, sources, spool, survey, tree};
 use crate::discard;
 use crate::plan::Reason;
 use crate::plan::volume::folder::{Content, is_released};
@@ -176,6 +176,7 @@ impl Store {
         self.image.trim();
         self.image.unmount(&self.settings().volume.folders)?;
         fs::remove_dir(self.top())?;
+        sources::forget(&self.name);
         inventory::forget(&self.name)?;
         if is_empty {
             discard::files(&self.image.file, Reason::NoUserData)

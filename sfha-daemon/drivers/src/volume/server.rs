@@ -16,14 +16,14 @@ use sfha_proto::volume::Release;
 
 use super::follower::{self, Follower, Rebuilt, Source};
 use super::image::{self, Image};
-use super::import::{self, Origins};
 use super::link::Link;
 use super::mirror::Meter;
 use super::precopy::{Precopy, Purpose};
 use super::protocol::{Order, Precopied, Request, socket};
 use super::report::{position, problem};
+use super::sources::{self, Origins};
 use super::store::{Store, lock};
-use super::{digest, feed, folders, inventory, room, survey, upkeep};
+use super::{digest, feed, folders, import, inventory, room, survey, upkeep};
 use crate::plan::volume::memory::Settings;
 use crate::plan::volume::state::Live;
 use crate::plan::volume::{cleanup, primary};
@@ -160,6 +160,9 @@ impl Server {
             }
             Request::DropPrecopy => {
                 self.precopy.give_up();
+                if !Image::of(&self.name).file.exists() {
+                    sources::forget(&self.name);
+                }
                 let tidied = self.tidy_precopy().map(|()| Answer::Done);
                 if tidied.is_ok() && store().is_err() && is_alone() {
                     self.end(&link, &Answer::Done)
@@ -190,14 +193,14 @@ impl Server {
     }
 
     fn precopy_in(&self, settings: Settings, origins: Origins) -> Precopied {
-        let (open, image) = (lock(&self.store), Image::of(&self.name));
+        let (open, name) = (lock(&self.store), self.name.clone());
         // No precopy is needed: the service resumes from the existing volume, or has been added meanwhile.
-        if open.is_some() || image.file.exists() {
+        if open.is_some() || Image::of(&name).file.exists() {
             return Precopied::Ready;
         }
         let purpose = Purpose::FirstImport { folders: settings.volume.folders.clone() };
         self.precopy.poll(purpose, move |mirrors, meter| {
-            import::precopy_first(&image, &settings, &origins, mirrors, meter)
+            import::precopy_first(&name, &settings, &origins, mirrors, meter)
         })
     }
 
@@ -303,7 +306,10 @@ impl Server {
         };
         let store = match (self.open(&order, settings)?, &order) {
             (None, Order::Seal { .. }) => return Ok(Answer::Done),
-            (None, Order::Release) => self.end(link, &Answer::Done),
+            (None, Order::Release) => {
+                sources::forget(&self.name);
+                self.end(link, &Answer::Done)
+            }
             (store, _) => store.context(NotRunning)?,
         };
         let is_open = store.state().live == Live::Open;
@@ -327,6 +333,7 @@ impl Server {
             Order::Confirm => return confirm(&store),
             Order::StartChosen => {
                 store.check_restored()?;
+                sources::forget(&self.name);
                 return self.carry_out(
                     Order::Start { import: Some([].into()), is_primary: Some(true) },
                     store.settings(),

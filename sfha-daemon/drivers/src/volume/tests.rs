@@ -339,6 +339,29 @@ fn a_brief_write_to_an_anonymous_volume_during_the_last_pass_fails_the_import() 
 
 #[test]
 #[ignore = "needs root"]
+fn files_that_a_precopy_has_seen_are_not_replaced_by_an_empty_folder_after_a_restart() {
+    isolate();
+    sh("mkdir /srv/anonymous /srv/b; echo a >/srv/anonymous/file; echo b >/srv/b/file");
+    let project = Settings { is_project: true, ..settings(&["/srv/a", "/srv/b", "/srv/new"]) };
+    let origins = BTreeMap::from([("/srv/a".to_owned(), "/srv/anonymous".to_owned())]);
+    super::import::precopy_first("app", &project, &origins, &mut Mirrors::new(), &Meter::default()).unwrap();
+
+    // The node has lost its precopy, and no container names the anonymous volume any more.
+    Image::of("app").discard_provisional().unwrap();
+    Image::of("app").create(project.volume.size.0).unwrap();
+    let store = Store::open("app", project).unwrap();
+    for gone in ["/srv/anonymous", "/srv/b"] {
+        sh(&format!("mv {gone} /srv/away"));
+        let refused = refusal(store.writer().import(&BTreeMap::new(), &Meter::default()));
+        assert_eq!(refused, format!("no-folder: {gone}"));
+        sh(&format!("mv /srv/away {gone}"));
+    }
+    let _store = start(store);
+    assert_eq!(sh("cat /srv/a/file /srv/b/file; ls /srv/new; ls /var/lib/sfha/volumes"), "a\nb\napp.json");
+}
+
+#[test]
+#[ignore = "needs root"]
 fn a_program_that_always_has_some_file_open_holds_up_no_import() {
     let store = new_volume("/srv/a");
     let write =

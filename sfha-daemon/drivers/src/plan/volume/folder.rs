@@ -26,6 +26,18 @@ pub fn may_import(content: Content, is_new_project: bool) -> bool {
     }
 }
 
+/// Returns the path from which the first import has to copy a folder, or `None` if the folder may start empty.
+/// `origin` is the anonymous Docker volume that a container has for it now, and `seen` is what this function returned
+/// last time. Files that were once seen stay required, although their container or their folder has gone since.
+pub fn source_of<'a>(
+    folder: &'a str,
+    exists: bool,
+    origin: Option<&'a str>,
+    seen: Option<&'a str>,
+) -> Option<&'a str> {
+    origin.or(seen).or(exists.then_some(folder))
+}
+
 /// Returns the index of the first folder that shows that no backup was unpacked on this node. A primary that an
 /// operator has chosen, and that has no copy, starts from such a backup in its own folders.
 #[must_use]
@@ -93,6 +105,20 @@ mod tests {
         let verdicts =
             |is_new_project| [Absent, Empty, Files, Volume].map(|it| may_import(it, is_new_project));
         assert_eq!([false, true].map(verdicts), [[false, true, true, false], [true, true, true, false]]);
+    }
+
+    #[test]
+    fn a_folder_only_starts_empty_if_its_files_were_never_seen() {
+        for (exists, origin, seen, source) in [
+            (false, None, None, None),
+            (true, None, None, Some("/own")),
+            (false, None, Some("/own"), Some("/own")),
+            (false, None, Some("/old"), Some("/old")),
+            (true, None, Some("/old"), Some("/old")),
+            (true, Some("/new"), Some("/old"), Some("/new")),
+        ] {
+            assert_eq!(source_of("/own", exists, origin, seen), source, "{exists} {origin:?} {seen:?}");
+        }
     }
 
     #[test]
