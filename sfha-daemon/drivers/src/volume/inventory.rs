@@ -10,7 +10,7 @@ use super::image::Image;
 use crate::plan::volume::memory::Settings;
 use crate::system;
 
-pub const FOLDER: &str = "/var/lib/sfha/volumes";
+const FOLDER: &str = "/var/lib/sfha/volumes";
 
 fn file(name: &str) -> PathBuf {
     format!("{FOLDER}/{name}.json").into()

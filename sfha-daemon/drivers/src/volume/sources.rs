@@ -8,7 +8,6 @@ use std::path::PathBuf;
 use anyhow::{Context as _, Result, ensure};
 use sfha_proto::replication::DriverProblem::NoFolder;
 
-use super::inventory;
 use crate::plan::volume::folder::source_of;
 use crate::system;
 
@@ -16,7 +15,7 @@ use crate::system;
 pub type Origins = BTreeMap<String, String>;
 
 fn file(name: &str) -> PathBuf {
-    format!("{}/{name}.sources", inventory::FOLDER).into()
+    format!("/var/lib/sfha/import-{name}.json").into()
 }
 
 /// Notes the sources of the `folders`, and returns the `current` origins together with those that were noted earlier.

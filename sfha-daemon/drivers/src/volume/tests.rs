@@ -357,7 +357,7 @@ fn files_that_a_precopy_has_seen_are_not_replaced_by_an_empty_folder_after_a_res
         sh(&format!("mv /srv/away {gone}"));
     }
     let _store = start(store);
-    assert_eq!(sh("cat /srv/a/file /srv/b/file; ls /srv/new; ls /var/lib/sfha/volumes"), "a\nb\napp.json");
+    assert_eq!(sh("cat /srv/a/file /srv/b/file; ls /srv/new; ls /var/lib/sfha"), "a\nb\nvolumes");
 }
 
 #[test]
