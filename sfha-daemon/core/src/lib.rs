@@ -45,6 +45,7 @@ pub mod history;
 pub mod ids;
 pub mod lease;
 pub mod operation;
+pub mod overload;
 pub mod probing;
 pub mod record;
 pub mod refusal;

@@ -4,7 +4,6 @@
 mod batches;
 mod changes;
 mod handle;
-mod overload;
 mod publisher;
 mod renewal;
 mod services;
@@ -17,6 +16,7 @@ use std::time::Duration;
 
 use futures_util::FutureExt as _;
 use sfha_core::cluster::is_heartbeat;
+use sfha_core::overload::Overload;
 use sfha_core::probing::survey::Datagram;
 use sfha_core::timing::{RENEWAL_INTERVAL, Timing};
 use sfha_core::{Action, ActionId, Cluster, ClusterState, Event, GroupMessage, Member, NodeId, Time};
@@ -99,7 +99,7 @@ pub struct EventLoop {
     recorder: Option<Recorder>,
     turns: Arc<Turns>,
     late: Arc<Turns>,
-    overload: overload::Overload,
+    overload: Overload,
     left: bool,
 }
 
@@ -167,7 +167,7 @@ impl EventLoop {
             recorder: parts.recorder,
             turns: Arc::clone(&handle.turns),
             late: Arc::clone(&handle.late),
-            overload: overload::Overload::default(),
+            overload: Overload::default(),
             left: false,
         };
         (this, handle)

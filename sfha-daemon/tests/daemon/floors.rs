@@ -48,6 +48,7 @@ const CORE: &[&str] = &[
     "alerts",
     "history",
     "operation",
+    "overload",
     "record",
     "simulate",
 ];

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use sfha_core::{Event, Time};
+use crate::event::Event;
+use crate::time::Time;
 
 /// A renewal that is later than this is a sign of overload. So is a VIP that has lapsed.
 const MAX_DELAY: Duration = Duration::from_millis(300);
@@ -17,7 +18,7 @@ const WINDOW: Duration = Duration::from_secs(15);
 const LATE_TIME: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Default)]
-pub(super) struct Overload {
+pub struct Overload {
     signs: Vec<Time>,
     lapses: Vec<Time>,
 }
@@ -41,11 +42,13 @@ impl Overload {
     }
 
     /// Whether the daemon has shown a sign of overload within the last `LATE_TIME`.
+    #[must_use]
     pub fn is_late(&self, now: Time) -> bool {
         self.signs.last().is_some_and(|at| now < *at + LATE_TIME)
     }
 
     /// A VIP has lapsed, and two more signs have followed.
+    #[must_use]
     pub fn is_too_slow(&self, now: Time) -> bool {
         let first = self.lapses.iter().find(|at| now < **at + WINDOW);
         first.is_some_and(|first| self.signs.iter().filter(|at| *at > first).count() >= 2)
