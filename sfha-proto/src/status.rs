@@ -465,6 +465,9 @@ crate::code::codes! {
         Removed = "removed",
         DataElsewhere = "this folder is not replicated, and its files are on",
         NoSymlink = "this path has to be a symbolic link to",
+        NotMounted = "Docker's volume does not have the replicated files",
+        DamagedApproval = "the record of the project's approved version is damaged",
+        NoControlGroup = "cannot write to the project's control group",
     }
 }
 

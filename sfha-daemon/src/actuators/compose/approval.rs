@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 use sfha_core::state::sharing::Files;
+use sfha_proto::status::ProjectFailure;
 use tracing::warn;
 
 use super::inputs::{Digest, Inputs};
@@ -42,7 +43,8 @@ fn stored(file: &Path) -> Result<Option<Model>> {
     match fs::read(file) {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
         // The parser's message could quote a secret.
-        read => serde_json::from_slice(&read?).map_err(|_| anyhow::anyhow!("cannot read {}", file.display())),
+        read => serde_json::from_slice(&read?)
+            .map_err(|_| anyhow::anyhow!("{}: {}", file.display(), ProjectFailure::DamagedApproval)),
     }
 }
 

@@ -9,6 +9,7 @@ use serde_json::json;
 use sfha_core::refusal::invalid;
 use sfha_core::state::sharing::Paths;
 use sfha_proto::Failure;
+use sfha_proto::status::ProjectFailure;
 
 use super::model::Model;
 use super::mounts::{self, Mount, Storage, is_inside, list, storage_of};
@@ -288,7 +289,7 @@ pub async fn adopt_volumes(model: &mut Model, info: &Info, replicated: &[String]
             && !table.contains(&format!(" {} ", mounts::resolved(it).replace(' ', "\\040")))
     };
     if let Some(folder) = misplaced(&stores, replicated).or_else(|| replicated.iter().find(is_unmounted)) {
-        return Err(io::Error::other(format!("{folder} is not mounted on Docker's volume")));
+        return Err(io::Error::other(format!("{folder}: {}", ProjectFailure::NotMounted)));
     }
     for link in docker_root::missing_links(model, info, replicated).await? {
         link.create().map_err(|error| io::Error::other(format!("{}: {error}", link.own)))?;

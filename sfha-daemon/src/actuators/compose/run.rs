@@ -66,7 +66,9 @@ pub async fn execute(step: Step, unit: &str) -> Result<()> {
 impl Project {
     fn set(&self, file: &str, value: &str) -> Result<()> {
         let folder = self.group_folder().context(ProjectFailure::OldControlGroups)?;
-        fs::write(folder.join(file), value).with_context(|| format!("cannot write {file} of {}", self.slice))
+        let path = folder.join(file);
+        fs::write(&path, value)
+            .with_context(|| format!("{}: {}", path.display(), ProjectFailure::NoControlGroup))
     }
 
     async fn end(&self) -> Result<()> {

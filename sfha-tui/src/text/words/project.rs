@@ -19,6 +19,9 @@ pub fn reason(text: &str) -> String {
         ProjectFailure::Removed => t!("project-removed"),
         ProjectFailure::DataElsewhere => t!("project-data-elsewhere"),
         ProjectFailure::NoSymlink => t!("project-no-symlink"),
+        ProjectFailure::NotMounted => t!("project-not-mounted"),
+        ProjectFailure::DamagedApproval => t!("project-damaged-approval"),
+        ProjectFailure::NoControlGroup => t!("project-no-cgroup"),
         ProjectFailure::Other(text) => text,
     };
     Vec::from_iter(text.split(": ").map(part)).join(": ")
