@@ -12,6 +12,7 @@ mod documented_limits;
 mod endpoint_requests;
 mod examine;
 mod fencing_requests;
+mod group;
 pub mod hooks;
 pub mod hosts;
 mod identity;

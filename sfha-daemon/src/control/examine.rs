@@ -16,7 +16,7 @@ use sfha_proto::volume::{FolderUsers, VolumePlan};
 use sfha_proto::{ErrorCode, Failure};
 
 use super::inspect_requests::{ask, last_holder};
-use super::volume_requests;
+use super::{group, volume_requests};
 use crate::actuators::compose::Project;
 use crate::actuators::ocf;
 use crate::lifecycle::runtime::Runtime;
@@ -87,6 +87,7 @@ pub async fn examine(
             if !matches!(command, Command::AddService { .. }) {
                 check_source(runtime, &next, name)?;
             }
+            group::check(&runtime.status(), &next, name)?;
             check_new_service(runtime, service).await?;
         }
         volumes.extend(volume_requests::check_change(runtime, name, now, &next, survey.as_ref()).await?);

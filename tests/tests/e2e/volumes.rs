@@ -556,6 +556,32 @@ fn a_precopy_leaves_the_application_running_and_can_be_cancelled_or_cut() {
 }
 
 #[test]
+fn an_application_is_left_alone_while_its_group_cannot_come_to_its_files() {
+    let cluster = prepared(LabOptions::unique("volume-group").with_volatile_disks());
+    let (first, second) = (cluster.node(0), cluster.node(1));
+    let install = r"printf '[Service]\nExecStart=/bin/sleep infinity\n' >/etc/systemd/system/proxy.service
+        systemctl daemon-reload";
+    first.sh(&format!("{install}; sfha service add proxy proxy.service")).unwrap();
+    let wait_ready = |is_ready: bool| {
+        wait_until("the readiness of the proxy", MAX_WAIT, || {
+            let proxy = cluster.look(1).and_then(|it| it.services.into_iter().next());
+            proxy.is_some_and(|it| it.ready_on.contains(&second.name()) == is_ready)
+        })
+        .unwrap();
+    };
+    wait_ready(false);
+    let (add, process) = (format!("{ADD} --with proxy"), "systemctl show -p MainPID -p ActiveState app");
+    let before = second.sh(&format!("systemctl start app; {process}")).unwrap();
+    let refused = refusal(second, &add);
+    assert_eq!(second.sh(process).unwrap(), before, "{refused}");
+    assert!(refused.contains("proxy") && refused.contains("cannot run there"), "{refused}");
+
+    second.sh(install).unwrap();
+    wait_ready(true);
+    second.sh(&format!("{add}; systemctl is-active app && systemctl is-active proxy")).unwrap();
+}
+
+#[test]
 fn a_host_without_loop_devices_is_refused_before_anything_changes() {
     let cluster = prepared(LabOptions::unique("volume-refused"));
     let first = cluster.node(0);
