@@ -24,6 +24,8 @@ pub enum Delay {
     Daemon(NodeId),
     /// The node's Corosync starts.
     Corosync(NodeId),
+    /// The node's daemon connects to a Corosync that has started.
+    Connection(NodeId),
     /// `ExecStopPost=` releases what the node's dead daemon held.
     Cleanup(NodeId),
     /// The node's kernel removes an address on request.
@@ -50,6 +52,7 @@ impl Delay {
             Scheduled::Boot(node) => Self::Boot(*node),
             Scheduled::DaemonStart(node) => Self::Daemon(*node),
             Scheduled::CorosyncStart(node) => Self::Corosync(*node),
+            Scheduled::Connect(node, _) => Self::Connection(*node),
             Scheduled::ReleaseAfterDeath(node) => Self::Cleanup(*node),
             Scheduled::Done(node, _, _, Work::Release { .. }) => Self::Release(*node),
             Scheduled::EndedByGuard(node, _) => Self::Exit(*node),

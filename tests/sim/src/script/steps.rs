@@ -104,6 +104,12 @@ impl Run {
         self.world.corosync_crash(node);
     }
 
+    /// Its Corosync starts. Its daemon does not connect before the script allows [`Delay::Connection`].
+    pub fn start_corosync_alone(&mut self, node: NodeId) {
+        self.delay(Delay::Connection(node));
+        self.world.corosync_start(node);
+    }
+
     /// Its Corosync starts, and its daemon connects at once.
     pub fn start_corosync(&mut self, node: NodeId) {
         self.world.corosync_start(node);

@@ -177,6 +177,24 @@ fn the_corosync_of_the_last_other_node_may_restart() {
     }
 }
 
+/// Node 3 takes the Corosync of node 2 for a node without a daemon, and counts on the end of the holder's lease. This
+/// is why a daemon cannot vouch for the holder after a restart of its Corosync, although it has closed no node.
+#[test]
+fn a_daemon_takes_back_its_votes_when_its_corosync_has_run_without_it() {
+    Script::nodes(3).leased().vip_on(1).seeds(3).run(|s| {
+        s.delay(Delay::Rings);
+        s.crash_corosync(2);
+        s.break_paths(1, &[3]);
+        s.lose_surveys();
+        s.start_corosync_alone(2);
+        s.form_ring(&[2, 3]);
+        s.form_ring(&[1]);
+        s.throughout(secs(1), |s| s.holds(1, "vip"));
+        s.allow(Delay::Connection(2));
+        s.within(secs(7), |s| s.holds(2, "vip") || s.holds(3, "vip"));
+    });
+}
+
 /// Node 3 does not know that the others have recorded it as holding nothing.
 #[test]
 fn a_node_that_was_long_dead_takes_nothing_beside_a_corosync_without_a_daemon() {
