@@ -1,6 +1,7 @@
 //! What happens to replicated folders in a year. `applications` has the failures under real programs.
 
 use sfha_proto::operation::{OperationProblem, OperationStatus, OperationStep};
+use sfha_proto::readiness::Readiness;
 use sfha_proto::replication::{CopyState, CopyStatus};
 use sfha_proto::volume::VolumeStatus;
 use sfha_tests::cluster::{Cluster, MAX_WAIT};
@@ -561,23 +562,28 @@ fn an_application_is_left_alone_while_its_group_cannot_come_to_its_files() {
     let (first, second) = (cluster.node(0), cluster.node(1));
     let install = r"printf '[Service]\nExecStart=/bin/sleep infinity\n' >/etc/systemd/system/proxy.service
         systemctl daemon-reload";
-    first.sh(&format!("{install}; sfha service add proxy proxy.service")).unwrap();
-    let wait_ready = |is_ready: bool| {
-        wait_until("the readiness of the proxy", MAX_WAIT, || {
-            let proxy = cluster.look(1).and_then(|it| it.services.into_iter().next());
-            proxy.is_some_and(|it| it.ready_on.contains(&second.name()) == is_ready)
-        })
-        .unwrap();
+    let plug = "ip link add lan up type veth peer name far; ip link set far up";
+    let group = "sfha vip add web 198.51.100.7/24 lan; sfha service add proxy proxy.service --with web";
+    first.sh(&format!("set -e; {install}; {plug}; {group}")).unwrap();
+    let wait_ready = |name: &str, is_ready: bool| {
+        let is_so =
+            |it: Readiness<'_>| it.name == name && it.is_known() && it.can_be_on(&second.name()) == is_ready;
+        let is_shown = || cluster.look(1).is_some_and(|it| it.readiness().any(is_so));
+        wait_until(&format!("the readiness of {name}"), MAX_WAIT, is_shown).unwrap();
     };
-    wait_ready(false);
     let (add, process) = (format!("{ADD} --with proxy"), "systemctl show -p MainPID -p ActiveState app");
     let before = second.sh(&format!("systemctl start app; {process}")).unwrap();
-    let refused = refusal(second, &add);
-    assert_eq!(second.sh(process).unwrap(), before, "{refused}");
-    assert!(refused.contains("proxy") && refused.contains("cannot run there"), "{refused}");
-
-    second.sh(install).unwrap();
-    wait_ready(true);
+    second.sh(plug).unwrap();
+    wait_ready("web", true);
+    // In each round, only one resource is in the way.
+    for (name, repair) in [("proxy", format!("{install}; ip link del lan")), ("web", plug.to_owned())] {
+        wait_ready(name, false);
+        let refused = refusal(second, &add);
+        assert_eq!(second.sh(process).unwrap(), before, "{refused}");
+        assert!(refused.contains(name) && refused.contains("cannot run there"), "{refused}");
+        second.sh(&repair).unwrap();
+        wait_ready(name, true);
+    }
     second.sh(&format!("{add}; systemctl is-active app && systemctl is-active proxy")).unwrap();
 }
 
