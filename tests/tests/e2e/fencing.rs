@@ -5,7 +5,7 @@ use std::os::unix::net::UnixStream;
 use std::sync::mpsc::{Sender, channel};
 use std::sync::{Arc, Mutex};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::{Value, json};
 use sfha_core::config::fencing_settings::DEFAULT_DELAY_MS;
@@ -334,7 +334,7 @@ fn a_node_without_power_is_fenced_at_once_and_one_that_only_restarts_something_i
 }
 
 /// A break of the other nodes' line cuts them off from both the holder and its slow fencing device.
-/// `make soak-fencing` runs fifty breaks.
+/// `make soak-fencing` runs fifty breaks. The test prints each outage, and that of a real fencing for comparison.
 #[test]
 fn a_node_that_returns_with_the_line_to_its_device_stays_on() {
     let watched = Watched::new("own-line", 3);
@@ -343,22 +343,41 @@ fn a_node_that_returns_with_the_line_to_its_device_stays_on() {
     let eager = json!({"delay_ms": 300, "min_delay_between_fence_ms": 60_000, "max_fences_per_5min": 2});
     plant.configure(cluster, eager);
     plant.fake.fault("/", FaultKind::Slow(Duration::from_secs(1)), None);
+    let outage_of = |fault: &dyn Fn()| {
+        let prober = lab.client().probe(vip()).unwrap();
+        prober.wait_answered(MAX_WAIT).unwrap();
+        fault();
+        prober.finish().unwrap().gap
+    };
     for round in 0..u64::try_from(rounds("SFHA_BREAK_ROUNDS", 3)).unwrap() {
         let (holder, time) = (watched.holder(), Duration::from_millis(1000 + (3000 + 3700 * round) % 9000));
-        for far in [Endpoint::Client, Endpoint::Node(holder)] {
-            watched.others(holder).iter().for_each(|near| lab.block(Endpoint::Node(*near), far).unwrap());
-        }
-        thread::sleep(time);
-        lab.heal().unwrap();
-        let healed = Instant::now();
-        watched.served_by_one_of(&cluster.all());
-        println!("served {:?} after a break of {time:?}", healed.elapsed());
-        cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
-        stays("no node is powered off", Duration::from_secs(5), || plant.cuts().is_empty());
+        let outage = outage_of(&|| {
+            for far in [Endpoint::Client, Endpoint::Node(holder)] {
+                watched.others(holder).iter().for_each(|near| lab.block(Endpoint::Node(*near), far).unwrap());
+            }
+            thread::sleep(time);
+            lab.heal().unwrap();
+            watched.served_by_one_of(&cluster.all());
+            cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
+            stays("no node is powered off", Duration::from_secs(5), || plant.cuts().is_empty());
+        });
+        println!("a break of {time:?}: no answer for {outage:?}");
     }
     let history: FencingHistory = cluster.ask(0, &["stonith", "history"]).unwrap();
     assert!(history.entries.iter().any(|it| it.what == FencingHappened::Begun), "{history:#?}");
     assert!(history.entries.iter().all(|it| it.what != FencingHappened::Held), "{history:#?}");
+
+    // The dropped fencings have not used up the limits.
+    let holder = watched.holder();
+    let outage = outage_of(&|| {
+        watched
+            .others(holder)
+            .iter()
+            .for_each(|near| lab.block(Endpoint::Node(*near), Endpoint::Node(holder)).unwrap());
+        watched.served_by_one_of(&watched.others(holder));
+    });
+    assert_eq!(plant.cuts().iter().map(|cut| cut.node).collect::<Vec<_>>(), [holder]);
+    println!("one fencing and one takeover: no answer for {outage:?}");
     watched.finish();
 }
 
