@@ -83,3 +83,25 @@ fn a_new_target_is_tried_with_the_timeout_of_the_same_form() {
         console.quit();
     }
 }
+
+#[test]
+fn a_command_a_file_and_a_wizard_refuse_the_same_change_for_the_same_reason() {
+    let cluster = &Cluster::formed("verdict", 2).unwrap();
+    cluster.vip_add(0, "web", VIP).unwrap();
+    let sh = |script: &str| cluster.node(1).sh(script).unwrap();
+    let before = sh("sfha config-export");
+    for (address, reason) in
+        [("10.77.0.250", "déjà cette adresse"), ("10.78.0.101", "aucun nœud susceptible")]
+    {
+        sh(&format!("sfha config-export | sed 's/{VIP}/{address}/' >/root/edited.yml"));
+        for line in [format!("vip set web --address {address}"), "apply /root/edited.yml".to_owned()] {
+            let said = sh(&format!("! sfha {line} 2>&1"));
+            assert!(said.contains(reason), "{line}: {said}");
+        }
+        let mut console = open(cluster, 1, "Modifier une VIP");
+        console.press(&format!("{DOWN}{CTRL_U}{address}{CTRL_S}"));
+        console.see(&[reason]);
+        console.quit();
+    }
+    assert_eq!(sh("sfha config-export"), before);
+}
