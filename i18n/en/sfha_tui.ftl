@@ -653,7 +653,12 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [protect-vip] this VIP is not active, or this node cannot serve it. The status gives the reason.
         [protect-address] sfha finds no free address on a private network that the servers share. Add a VIP with sfha vip add, and name it with --with.
         [protect-elsewhere] the projects would go with this service, which does not run here. Start it, or move it first: sfha failover { $name } --to { $node }
-        [group-not-ready] only { $node } has the data of the new service, and this resource of its group cannot run there now. The status gives the reason. Repair that first.
+        [source-standby] the new service has to start on this node, which has its data, but the node is on standby. Put it into service first: sfha unstandby { $node }
+        [group-excluded] the new service has to start on this node, together with { $name }, whose “only” leaves the node out. Add { $node } to that list.
+        [group-no-copy] the new service has to start on this node, together with { $name }, of which the node has no copy in sync. Add the new service once it has one.
+        [group-maintained] the new service has to start on this node, together with { $name }, which is in maintenance on another node. End that maintenance first.
+        [group-no-interface] the new service has to start on this node, together with the VIP { $name }, for which the node has no interface. Correct the VIP, or create the interface.
+        [group-not-ready] the new service has to start on this node, together with { $name }, which cannot run there now. The status gives the reason. Repair that first.
         [protect-folder] a project cannot be replicated from a folder of the system, or from one that has a mount. Move the project to a folder of its own.
         [protect-room] all volumes together need this much in /var/lib/sfha-volumes, and { $node } has less. Make room there, exclude folders (--exclude), or give each volume a smaller size (--size, at least 512M).
         [volume-nested] this folder, or one above it, is replicated already. To use it, give this service --with and the name of the service that replicates it.

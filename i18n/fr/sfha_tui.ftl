@@ -669,7 +669,12 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [protect-vip] cette VIP n’est pas active, ou ce nœud ne peut pas la porter. L’état du cluster en donne la raison.
         [protect-address] sfha ne trouve aucune adresse libre sur un réseau privé commun aux serveurs. Ajoutez une VIP avec sfha vip add, et désignez-la avec --with.
         [protect-elsewhere] les projets seraient associés à ce service, qui ne tourne pas ici. Démarrez-le, ou basculez-le d’abord : sfha failover { $name } --to { $node }
-        [group-not-ready] seul { $node } possède les données du nouveau service, et cette ressource de son groupe ne peut pas y tourner pour l’instant. L’état du cluster en donne la raison. Corrigez d’abord ce problème.
+        [source-standby] le nouveau service doit démarrer sur ce nœud, qui possède ses données, mais le nœud est en veille. Remettez-le d’abord en service : sfha unstandby { $node }
+        [group-excluded] le nouveau service doit démarrer sur ce nœud avec { $name }, dont le réglage « only » écarte ce nœud. Ajoutez { $node } à cette liste.
+        [group-no-copy] le nouveau service doit démarrer sur ce nœud avec { $name }, dont ce nœud n’a pas de copie à jour. Attendez qu’il en ait une pour ajouter le nouveau service.
+        [group-maintained] le nouveau service doit démarrer sur ce nœud avec { $name }, qui est en maintenance sur un autre nœud. Mettez d’abord fin à cette maintenance.
+        [group-no-interface] le nouveau service doit démarrer sur ce nœud avec la VIP { $name }, pour laquelle ce nœud n’a pas d’interface. Corrigez la VIP, ou créez l’interface.
+        [group-not-ready] le nouveau service doit démarrer sur ce nœud avec { $name }, qui ne peut pas y tourner pour l’instant. L’état du cluster en donne la raison. Corrigez d’abord ce problème.
         [protect-folder] un projet ne peut pas être répliqué depuis un dossier système, ni depuis un dossier qui contient un montage. Placez-le dans un dossier à lui.
         [protect-room] c’est la place qu’exigent tous les volumes réunis dans /var/lib/sfha-volumes, et { $node } en a moins. Libérez-y de la place, excluez des dossiers (--exclude), ou réduisez la taille de chaque volume (--size, 512M au minimum).
         [volume-nested] ce dossier, ou un dossier parent, est déjà répliqué. Pour l’utiliser, associez ce service (--with) à celui qui le réplique.

@@ -87,7 +87,9 @@ pub async fn examine(
             if !matches!(command, Command::AddService { .. }) {
                 check_source(runtime, &next, name)?;
             }
-            group::check(&runtime.status(), &next, name)?;
+            if !now.services.contains_key(name) {
+                group::check(runtime, &next, name).await?;
+            }
             check_new_service(runtime, service).await?;
         }
         volumes.extend(volume_requests::check_change(runtime, name, now, &next, survey.as_ref()).await?);

@@ -564,7 +564,7 @@ fn an_application_is_left_alone_while_its_group_cannot_come_to_its_files() {
         systemctl daemon-reload";
     let plug = "ip link add lan up type veth peer name far; ip link set far up";
     let group = "sfha vip add web 198.51.100.7/24 lan; sfha service add proxy proxy.service --with web";
-    first.sh(&format!("set -e; {install}; {plug}; {group}")).unwrap();
+    first.sh(&format!("set -e; {install}; {plug}; {group}; ip link add spare type veth")).unwrap();
     let wait_ready = |name: &str, is_ready: bool| {
         let is_so =
             |it: Readiness<'_>| it.name == name && it.is_known() && it.can_be_on(&second.name()) == is_ready;
@@ -573,16 +573,45 @@ fn an_application_is_left_alone_while_its_group_cannot_come_to_its_files() {
     };
     let (add, process) = (format!("{ADD} --with proxy"), "systemctl show -p MainPID -p ActiveState app");
     let before = second.sh(&format!("systemctl start app; {process}")).unwrap();
+    let is_refused = |command: &str, why: &str| {
+        let refused = refusal(second, command);
+        assert_eq!(second.sh(process).unwrap(), before, "{refused}");
+        assert!(refused.contains(why), "{refused}");
+    };
     second.sh(plug).unwrap();
     wait_ready("web", true);
     // In each round, only one resource is in the way.
     for (name, repair) in [("proxy", format!("{install}; ip link del lan")), ("web", plug.to_owned())] {
         wait_ready(name, false);
-        let refused = refusal(second, &add);
-        assert_eq!(second.sh(process).unwrap(), before, "{refused}");
-        assert!(refused.contains(name) && refused.contains("cannot run there"), "{refused}");
+        is_refused(&add, &format!("{name}, which cannot run there"));
         second.sh(&repair).unwrap();
         wait_ready(name, true);
+    }
+    second.sh("sfha standby node2 --yes").unwrap();
+    is_refused(ADD, "sfha unstandby node2");
+    second.sh("sfha unstandby node2; sfha maintenance on proxy --yes").unwrap();
+    is_refused(&add, "proxy, which is in maintenance");
+    second.sh("sfha maintenance off proxy").unwrap();
+
+    // A file may bring the obstacle along.
+    let replicated = |name: &str, source: &str, folder: &str| {
+        format!(
+            "{{name: {name}, unit: {name}.service, with: web, \
+            replicas: {{driver: volume, source: {source}, folders: [{folder}], size: 512M}}}}"
+        )
+    };
+    let (app, other) =
+        (replicated("app", "node2", "/srv/my app"), replicated("blog", "node3", "/etc/app.conf"));
+    for (vip, services, why) in [
+        ("interface: lan, only: [node1]", app.clone(), "web, whose “only” leaves the node out"),
+        ("interface: spare", app.clone(), "web, for which the node has no interface"),
+        ("interface: lan", format!("{app}, {other}"), "blog, of which the node has no copy"),
+    ] {
+        let proxy = "{name: proxy, unit: proxy.service, with: web}";
+        let file =
+            format!("vips: [{{name: web, ip: 198.51.100.7/24, {vip}}}]\nservices: [{proxy}, {services}]");
+        second.write_file("/root/all.yml", &file).unwrap();
+        is_refused("sfha apply /root/all.yml --yes", why);
     }
     second.sh(&format!("{add}; systemctl is-active app && systemctl is-active proxy")).unwrap();
 }
