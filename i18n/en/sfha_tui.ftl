@@ -655,7 +655,7 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [protect-elsewhere] the projects would go with this service, which does not run here. Start it, or move it first: sfha failover { $name } --to { $node }
         [source-standby] the new service has to start on this node, which has its data, but the node is on standby. Put it into service first: sfha unstandby { $node }
         [group-excluded] the new service has to start on this node, together with { $name }, whose “only” leaves the node out. Add { $node } to that list.
-        [group-no-copy] the new service has to start on this node, together with { $name }, of which the node has no copy in sync. Add the new service once it has one.
+        [group-no-copy] the new service has to start on this node, together with { $name }, of which the node has no copy in sync. If { $name } is new too, add it alone first. Wait for that copy, then try again.
         [group-maintained] the new service has to start on this node, together with { $name }, which is in maintenance on another node. End that maintenance first.
         [group-no-interface] the new service has to start on this node, together with the VIP { $name }, for which the node has no interface. Correct the VIP, or create the interface.
         [group-not-ready] the new service has to start on this node, together with { $name }, which cannot run there now. The status gives the reason. Repair that first.

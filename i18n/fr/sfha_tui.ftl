@@ -671,7 +671,7 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [protect-elsewhere] les projets seraient associés à ce service, qui ne tourne pas ici. Démarrez-le, ou basculez-le d’abord : sfha failover { $name } --to { $node }
         [source-standby] le nouveau service doit démarrer sur ce nœud, qui possède ses données, mais le nœud est en veille. Remettez-le d’abord en service : sfha unstandby { $node }
         [group-excluded] le nouveau service doit démarrer sur ce nœud avec { $name }, dont le réglage « only » écarte ce nœud. Ajoutez { $node } à cette liste.
-        [group-no-copy] le nouveau service doit démarrer sur ce nœud avec { $name }, dont ce nœud n’a pas de copie à jour. Attendez qu’il en ait une pour ajouter le nouveau service.
+        [group-no-copy] le nouveau service doit démarrer sur ce nœud avec { $name }, dont ce nœud n’a pas de copie à jour. Si { $name } est nouveau lui aussi, ajoutez-le d’abord seul. Attendez cette copie, puis réessayez.
         [group-maintained] le nouveau service doit démarrer sur ce nœud avec { $name }, qui est en maintenance sur un autre nœud. Mettez d’abord fin à cette maintenance.
         [group-no-interface] le nouveau service doit démarrer sur ce nœud avec la VIP { $name }, pour laquelle ce nœud n’a pas d’interface. Corrigez la VIP, ou créez l’interface.
         [group-not-ready] le nouveau service doit démarrer sur ce nœud avec { $name }, qui ne peut pas y tourner pour l’instant. L’état du cluster en donne la raison. Corrigez d’abord ce problème.
