@@ -589,7 +589,9 @@ fn an_application_is_left_alone_while_its_group_cannot_come_to_its_files() {
     }
     second.sh("sfha standby node2 --yes").unwrap();
     is_refused(ADD, "sfha unstandby node2");
-    second.sh("sfha unstandby node2; sfha maintenance on proxy --yes").unwrap();
+    second.sh("sfha unstandby node2").unwrap();
+    wait_ready("web", true);
+    second.sh("sfha maintenance on proxy --yes").unwrap();
     is_refused(&add, "proxy, which is in maintenance");
     second.sh("sfha maintenance off proxy").unwrap();
 
