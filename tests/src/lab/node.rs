@@ -18,7 +18,7 @@ use super::netns;
 use super::place::Place;
 use super::prober::Prober;
 use super::process::{ProcessId, run};
-use super::reap::GlobalLock;
+use super::reap::{GlobalLock, forget_machines};
 use super::switch::{Endpoint, Switch};
 use super::volatile::VolatileDisk;
 use super::wait::wait_until;
@@ -172,6 +172,7 @@ impl Node {
         let start = Instant::now();
         wait_until("its last life to end", LATE_COMMAND_TIMEOUT, || !self.is_running())
             .with_context(|| format!("{} is running already", self.name()))?;
+        forget_machines(|name| name == self.netns());
         self.recover_disk()?;
         self.connect()?;
         let boot =

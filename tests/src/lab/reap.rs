@@ -96,9 +96,7 @@ pub(crate) fn tear_down(place: &Place) -> Result<()> {
         netns::delete(&name)?;
     }
     group.remove();
-    for part in propagation_folders(&place.prefix()) {
-        let _ = fs::remove_dir(part);
-    }
+    forget_machines(|name| name.starts_with(&place.prefix()));
     let dir = place.dir();
     if is_mount_point(&dir) {
         // First as `umount -R` does it, node by node, so that nothing hangs on; then whatever is left, lazily.
@@ -114,13 +112,16 @@ pub(crate) fn tear_down(place: &Place) -> Result<()> {
     Ok(())
 }
 
-/// `systemd-nspawn` leaves one folder a machine behind when it is killed.
-fn propagation_folders(prefix: &str) -> Vec<std::path::PathBuf> {
-    let entries = fs::read_dir("/run/systemd/nspawn/propagate").into_iter().flatten().flatten();
-    entries
-        .filter(|entry| entry.file_name().to_string_lossy().starts_with(prefix))
-        .map(|entry| entry.path())
-        .collect()
+/// Removes the folders that a killed `systemd-nspawn` leaves for its machine. Since systemd 256, one of them is a mount,
+/// and no machine of the same name starts while it is there.
+pub(crate) fn forget_machines(is_dead: impl Fn(&str) -> bool) {
+    for folder in ["/run/systemd/nspawn/propagate", "/run/systemd/nspawn/unix-export"] {
+        let entries = fs::read_dir(folder).into_iter().flatten().flatten();
+        for entry in entries.filter(|entry| is_dead(&entry.file_name().to_string_lossy())) {
+            let _ = umount2(&entry.path(), MntFlags::MNT_DETACH);
+            let _ = fs::remove_dir(entry.path());
+        }
+    }
 }
 
 fn is_mount_point(path: &Path) -> bool {
