@@ -11,7 +11,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
 use self::tsig::Key;
-use self::wire::{A, AAAA, ANY, CNAME, IN, NONE, Name, Response, record};
+use self::wire::{A, AAAA, ANY, CNAME, IN, NONE, Name, Response, SOA, record};
 use crate::context::{Context, setting, unexpected};
 use crate::record::{is_an_alias, routed};
 use crate::{Answer, Carrier, CarrierError, Kind, Progress, Result, Routed, resolver};
@@ -110,7 +110,20 @@ impl Dns {
             self.cx.may_change()?;
         }
         let bytes = round_trip(&mut stream, &message).await.map_err(unreachable)?;
-        self.accept(&signature, &bytes)
+        match self.accept(&signature, &bytes) {
+            // Knot 3.4 gives the same answer to a key that it does not know or allow as for a zone that it lacks.
+            Err(error) if error.kind == Kind::NoSuchAddress && self.has_zone().await.unwrap_or(false) => {
+                Err(CarrierError::new(Kind::Denied, "NOTAUTH: the server has this zone, but refuses the key"))
+            }
+            result => result,
+        }
+    }
+
+    /// Asks without the key. Anyone could forge the answer, so it only chooses between two errors.
+    async fn has_zone(&self) -> io::Result<bool> {
+        let bytes = round_trip(&mut self.connect().await?, &wire::query(&self.zone, SOA)).await?;
+        let response = Response::parse(&bytes).filter(|it| it.authoritative);
+        Ok(response.is_some_and(|it| it.answers.iter().any(|answer| answer.kind == SOA)))
     }
 
     /// Parses the answer to the request with this MAC, and checks its signature and its code.

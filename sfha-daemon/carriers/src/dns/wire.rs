@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 pub const A: u16 = 1;
 pub const CNAME: u16 = 5;
-const SOA: u16 = 6;
+pub const SOA: u16 = 6;
 pub const AAAA: u16 = 28;
 pub const TSIG: u16 = 250;
 

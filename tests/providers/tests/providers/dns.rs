@@ -283,7 +283,8 @@ async fn keys_are_read_in_both_formats_and_wrong_ones_are_reported() {
         for key in [format!("hmac-sha384:k384:{KEY}"), statement] {
             assert_eq!(name_server.vip.with_secret(&key).routed().await, Ok(Routed::Nowhere));
         }
-        for (name, code) in [("sfha", "BADSIG"), ("other", "BADKEY")] {
+        // Knot 3.4 does not say why it refuses an unknown key.
+        for (name, codes) in [("sfha", &["BADSIG"][..]), ("other", &["BADKEY", "NOTAUTH"])] {
             let error = name_server
                 .vip
                 .with_secret(&format!("hmac-sha256:{name}:{KEY}"))
@@ -291,10 +292,32 @@ async fn keys_are_read_in_both_formats_and_wrong_ones_are_reported() {
                 .routed()
                 .await
                 .unwrap_err();
-            assert!(error.kind == Kind::Denied && error.detail.starts_with(code), "{error:?}");
+            let has_code = codes.iter().any(|code| error.detail.starts_with(code));
+            assert!(error.kind == Kind::Denied && has_code, "{error:?}");
         }
         for key in ["", KEY, "hmac-md5:sfha:AAAA", "hmac-sha256:sfha:", "hmac-sha256:sfha:!"] {
             assert_eq!(kind(name_server.vip.with_secret(key).try_open()).err(), Some(Kind::Credentials));
+        }
+    }
+}
+
+/// The relay makes each server refuse as Knot 3.4 does: with NOTAUTH, and without a signature.
+#[tokio::test]
+#[ignore = "needs BIND and Knot"]
+async fn a_refused_key_is_not_taken_for_a_missing_zone() {
+    for name_server in NameServer::both() {
+        let vip = name_server.relayed(|answer| {
+            let is_update = answer[2] & 0x78 != 0;
+            if is_update {
+                (answer[3], answer[11]) = (9, 0);
+            }
+        });
+        for (zone, expected) in [
+            ("example.test", Kind::Denied),
+            ("vip.example.test", Kind::NoSuchAddress),
+            ("test", Kind::NoSuchAddress),
+        ] {
+            assert_eq!(kind(vip.with("zone", zone).open().check_server(ONE).await), Err(expected), "{zone}");
         }
     }
 }
