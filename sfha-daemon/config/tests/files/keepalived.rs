@@ -70,13 +70,24 @@ fn exactly_the_marked_lines_are_reported() {
 #[ignore = "needs root"]
 fn keepalived_reads_the_same_addresses_groups_routes_and_checks() {
     let mut differences = Vec::new();
-    for path in files() {
+    // The import reads backslashes as keepalived did until 2.3.1, and the manual says so.
+    let is_comparable =
+        |path: &String| !path.ends_with("script-backslashes.conf") || version() < vec![2, 3, 2];
+    for path in files().into_iter().filter(is_comparable) {
         let (ours, theirs) = (our_facts(&imported(&path).1), their_facts(&dump(&path)));
         if ours != theirs {
             differences.push(format!("{path}\n  sfha:       {ours:?}\n  keepalived: {theirs:?}"));
         }
     }
     assert!(differences.is_empty(), "{}", differences.join("\n"));
+}
+
+/// The numbers in "Keepalived v2.2.7 (01/16,2022)".
+fn version() -> Vec<u32> {
+    let said =
+        String::from_utf8(Command::new("keepalived").arg("--version").output().unwrap().stderr).unwrap();
+    let numbers = said.split_whitespace().nth(1).unwrap().trim_start_matches('v').split('.');
+    numbers.map(|number| number.parse().unwrap()).collect()
 }
 
 fn our_facts(shared: &Shared) -> Facts {
