@@ -74,7 +74,9 @@ pub fn other_users(folder: &str, unit: &str) -> Result<FolderUsers> {
     let groups = Vec::from_iter(units.chain(containers.iter().map(|it| it.id.clone())));
     handles.retain(|it| !it.is_of(&groups));
     open_files::wait_closed(&handles, WRITE_TIME)?;
-    let programs = BTreeSet::from_iter(handles.iter().filter(|it| it.is_open()).map(Handle::program));
+    // Each file has been closed once. A program that has opened it again is no different from one that does so later.
+    handles.retain(|it| it.is_folder && it.is_open());
+    let programs = BTreeSet::from_iter(handles.iter().map(Handle::program));
     Ok(FolderUsers {
         node: String::new(),
         folder: folder.to_owned(),
