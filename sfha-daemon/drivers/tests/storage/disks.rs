@@ -68,8 +68,9 @@ fn a_volume_recovers_once_its_host_has_room_again() {
 #[ignore = "needs root"]
 fn a_file_that_the_primary_cannot_read_condemns_no_copy() {
     let [first, second] = copied("true");
+    // One write: a snapshot between two would leave an earlier mark in the image, which no file uses any more.
     first.in_folder(&format!(
-        "(echo MARKED; seq 9999) >bad; sync -f .; at=$(grep -abom1 MARKED {TOP}.img | cut -d: -f1)
+        "(echo MARKED; seq 9999) | dd of=bad bs=1M iflag=fullblock; sync -f .; at=$(grep -abom1 MARKED {TOP}.img | cut -d: -f1)
         echo rot | dd of={TOP}.img bs=1 seek=$at conv=notrunc"
     ));
     let problem = Failed(PrimaryUnreadable.about("Input/output error (os error 5)"));
