@@ -51,6 +51,7 @@ impl System {
                 "--private-network",
                 "--as-pid2",
                 "--console=pipe",
+                "--link-journal=no",
             ])
             .arg("--directory")
             .arg(self.root.path())
@@ -81,7 +82,9 @@ impl System {
 #[test]
 #[ignore = "needs root"]
 fn the_package_comes_and_goes_without_a_question_and_without_a_trace() {
-    install_and_purge(Debian::Bookworm);
+    // A package that is built on Debian 13 needs its libraries.
+    let is_built_on_13 = fs::read_to_string("/etc/debian_version").unwrap().starts_with("13.");
+    install_and_purge(if is_built_on_13 { Debian::Trixie } else { Debian::Bookworm });
 }
 
 #[test]
