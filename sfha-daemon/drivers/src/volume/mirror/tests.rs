@@ -119,6 +119,21 @@ fn a_link_in_the_place_of_a_folder_leads_no_pass_outside() {
     assert_eq!(sh("ls /srv/outside"), "secret");
 }
 
+/// The race above only meets this moment by chance.
+#[test]
+#[ignore = "needs root"]
+fn a_folder_that_a_link_replaces_after_it_was_opened_is_still_the_one_listed() {
+    source_on("tmpfs");
+    let folder = File::open(FROM).unwrap();
+    sh("cd /srv; mkdir outside /run/to; touch outside/secret from/own; mv from moved; ln -s outside from");
+    let (mirror, meter) = (&mut Mirror::default(), &Meter::default());
+    let (known, links) = Default::default();
+    let mut pass = Pass { mirror, from: FROM.as_ref(), known, settled: None, links, meter };
+    let place = Place { source: FROM.into(), name: PathBuf::new(), copy: TO.into(), has_copy: true };
+    pass.visit_entries(&folder, &place, false).unwrap();
+    assert_eq!(sh("ls /run/to"), "own");
+}
+
 #[test]
 #[ignore = "needs root"]
 fn a_file_that_was_deleted_from_the_copy_is_copied_again() {
