@@ -118,6 +118,7 @@ pub(crate) fn forget_machines(is_dead: impl Fn(&str) -> bool) {
     for folder in ["/run/systemd/nspawn/propagate", "/run/systemd/nspawn/unix-export"] {
         let entries = fs::read_dir(folder).into_iter().flatten().flatten();
         for entry in entries.filter(|entry| is_dead(&entry.file_name().to_string_lossy())) {
+            // Most of them are no mounts. If one stays and is in the way, the next boot names it.
             let _ = umount2(&entry.path(), MntFlags::MNT_DETACH);
             let _ = fs::remove_dir(entry.path());
         }

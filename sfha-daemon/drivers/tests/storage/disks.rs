@@ -68,7 +68,7 @@ fn a_volume_recovers_once_its_host_has_room_again() {
 #[ignore = "needs root"]
 fn a_file_that_the_primary_cannot_read_condemns_no_copy() {
     let [first, second] = copied("true");
-    // One write: a snapshot between two would leave an earlier mark in the image, which no file uses any more.
+    // The file is written at once. A snapshot between two writes would put a second mark into the image.
     first.in_folder(&format!(
         "(echo MARKED; seq 9999) | dd of=bad bs=1M iflag=fullblock; sync -f .; at=$(grep -abom1 MARKED {TOP}.img | cut -d: -f1)
         echo rot | dd of={TOP}.img bs=1 seek=$at conv=notrunc"
