@@ -25,6 +25,9 @@ const BESIDE_THE_VIP: &[&str] = &["--prefer", "node1", "--stop-timeout", "2s"];
 /// Longer than any lease of the profile `lan`, so that one that is no longer renewed runs out.
 const OUTLASTS_LEASES: Duration = ms(8000);
 
+/// A node that has stepped out several times waits this long before it returns (`docs/en/degraded.md`).
+const LONGEST_PROBATION: Duration = ms(64_000);
+
 const fn ms(count: u64) -> Duration {
     Duration::from_millis(count)
 }
@@ -99,6 +102,7 @@ fn interrupts_nothing(watched: Watched, faults: &[(&str, Fault)]) {
         let (holder, began) = (watched.holder(), Instant::now());
         let (before, unit) = (watched.watcher.report(), invocation(cluster, holder));
         let outcome = fault(cluster, holder, watched.others(holder)[0]).map_err(|error| format!("{error:#}"));
+        cluster.wait_in_step(&cluster.all(), LONGEST_PROBATION + MAX_WAIT).unwrap();
         serving(cluster, &cluster.all());
         let after = watched.watcher.report();
         let losses = after.holdings.len() - before.holdings.len();
