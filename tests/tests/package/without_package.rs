@@ -45,9 +45,11 @@ fn programs_from_a_git_url_form_a_cluster() {
     let block = page_block("sfhad install");
     let line = block.iter().find(|line| line.starts_with("cargo install")).unwrap();
     let installed = tempfile::tempdir().unwrap();
+    // The dependencies stay compiled. Cargo would also reuse sfha's crates of an earlier commit (rust-lang/cargo#13259).
+    let script = format!("cargo clean --release --workspace && {}", line.replace("URL", "\"file://$PWD\""));
     succeeds(
         Command::new("sh")
-            .args(["-c", &line.replace("URL", "\"file://$PWD\"")])
+            .args(["-c", &script])
             .current_dir(root())
             .env("CARGO_INSTALL_ROOT", installed.path())
             .env("CARGO_TARGET_DIR", target_folder().join("from-git"))
