@@ -32,8 +32,8 @@ setup: ## install what builds, all tests and demo need (root; Debian 12)
 .PHONY: demo
 demo: ## three nodes on this machine: init, join, VIP, failover
 	@$(SETUP) build demo
-	@./assets/dev/deb.sh demo
-	@SFHA_DEB="$${SFHA_DEB:-$$(realpath $(TARGET)/demo-deb/sfha_*.deb)}" $(TARGET)/debug/sfha-demo
+	@./assets/dev/deb.sh lab
+	@$(WITH_DEB) $(TARGET)/debug/sfha-demo
 
 .PHONY: test-unit
 test-unit: ## the tests that need no root, package or lab
@@ -101,7 +101,7 @@ lab-deb: ## the package, quick to build: target/lab-deb/
 bench: ## measure what users get (the release package), against keepalived and Pacemaker
 	@$(SETUP) build lab bench
 	@./assets/dev/deb.sh release
-	@$(WITH_RELEASE) cargo run -q --profile lab -p sfha-tests --no-default-features --features tools --bin sfha-bench -- --write docs/benchmarks.md $(ARGS)
+	@$(WITH_RELEASE) cargo run -q --profile lab -p sfha-tests --no-default-features --bin sfha-bench -- --write docs/benchmarks.md $(ARGS)
 
 .PHONY: reference
 reference: ## generated pages: docs/*/reference.md (keys of config.yml) and the schemas in docs/json/

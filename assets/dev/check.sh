@@ -65,8 +65,8 @@ done
 
 say "lints"
 cargo clippy --workspace --all-targets --quiet -- -D warnings
-# `make demo` builds without the default features, and no test of CI does.
-cargo clippy --workspace --no-default-features --bin sfha-demo --quiet -- -D warnings
+# `make bench` builds without the default features, and no test of CI does.
+cargo clippy --workspace --no-default-features --bin sfha-bench --quiet -- -D warnings
 
 say "documentation"
 # This documentation is for developers, and includes private items.

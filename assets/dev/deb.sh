@@ -1,8 +1,7 @@
 #!/bin/sh
-# deb.sh release [ARCHITECTURE] | lab | demo: builds the four programs and packs them, by default for this machine.
+# deb.sh release [ARCHITECTURE] | lab: builds the four programs and packs them, by default for this machine.
 #   release  in target/debian/, the one to hand out
-#   lab      in target/lab-deb/, quick to build, for tests
-#   demo     in target/demo-deb/, the same without what only tests need, and target/debug/sfha-demo
+#   lab      in target/lab-deb/, quick to build, for the tests and the demo; their tools are in target/debug/
 # Leaves exactly one package of that architecture there, and does nothing when it is up to date.
 set -eu
 # shellcheck source-path=SCRIPTDIR
@@ -17,11 +16,11 @@ write_wrapper() {
 	chmod +x "$wrapper"
 }
 
-kind=${1:?release, lab or demo}
+kind=${1:?release or lab}
 target=$(target_dir)
 case "$kind" in
 release) out=$target/debian ;;
-lab | demo) out=$target/$kind-deb ;;
+lab) out=$target/lab-deb ;;
 *) die "deb.sh: no such package: $kind" ;;
 esac
 native=$(dpkg --print-architecture)
@@ -71,11 +70,6 @@ case "$kind" in
 release) cargo build $locked --profile release -p sfha-daemon -p sfha-wg -p sfha-guard -p sfha-tui --bins ;;
 # With the whole workspace, as the tests are compiled: with other features everything would be compiled twice.
 lab) cargo build $locked --bins ;;
-demo)
-	cargo build $locked --config assets/dev/demo.toml --no-default-features \
-		-p sfha-daemon -p sfha-wg -p sfha-guard -p sfha-tui -p sfha-tests \
-		--bin sfhad --bin sfha --bin sfha-wg --bin sfha-guard --bin sfha-demo
-	;;
 esac
 if [ "$kind" = release ]; then
 	# cargo leaves the symbols in a program whose own crate is compiled otherwise than the rest.

@@ -3,10 +3,8 @@
 //! Commands run `sfha` in the node, as an operator would. Polling uses the daemon's socket directly: a process for each
 //! poll would slow down the cluster.
 
-#[cfg(feature = "tools")]
 mod fencing;
 mod host;
-#[cfg(feature = "tools")]
 mod many;
 mod noted;
 mod package;
@@ -24,7 +22,6 @@ use sfha_proto::status::{ClusterStatus, Phase, StateVersion, VipState};
 use crate::lab::{Lab, LabOptions, Node, Output, wait_for, wait_until};
 
 pub use host::{Usage, usage};
-#[cfg(feature = "tools")]
 pub use many::many_addresses;
 pub use nix::sys::signal::Signal as UnixSignal;
 pub use noted::{NOTED_UNIT, Run, Span, at_once, killed_at, lapsed_at, now};

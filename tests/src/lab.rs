@@ -61,7 +61,6 @@ pub use nat::Nat;
 pub use node::Node;
 pub use probe_report::{AnswerRun, ProbeReport, Silence};
 pub use prober::Prober;
-#[cfg(feature = "tools")]
 pub(crate) use process::run;
 pub use process::{Output, ProcessId};
 pub use switch::Endpoint;
