@@ -62,6 +62,7 @@ fn shell(program: &str, args: &[&str], home: &Path) -> Dialogue<File> {
 }
 
 #[test]
+#[ignore = "needs zsh and fish"]
 fn tab_completes_names_from_the_daemon_and_files_in_each_shell() {
     for (program, args, load) in [
         ("bash", &["--norc", "-i"][..], "source <(sfha completions bash)"),
