@@ -71,7 +71,8 @@ for what in "$@"; do
 			linux-image-6.12-amd64 restic jq"
 		;;
 	check)
-		packages="$packages shellcheck jq prometheus python3-venv ansible-lint"
+		# Clippy builds libFuzzer with the fuzz targets, which needs g++.
+		packages="$packages g++ shellcheck jq prometheus python3-venv ansible-lint"
 		tools="$tools cargo-deny:$deny cargo-machete:$machete"
 		;;
 	rpm)
