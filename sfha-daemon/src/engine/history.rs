@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use sfha_core::action::OperatorAction;
-use sfha_core::history::absence::{MAX_FETCHED, fetched_epoch, is_missed};
+use sfha_core::history::absence::{Answers, MAX_FETCHED, fetched_epoch, is_missed};
 use sfha_core::history::{Departures, Moment, Tracker};
 use sfha_core::{ClusterState, Time};
 use sfha_proto::history::{Author, EventKind, History as Document, HistoryEvent, HistoryParams, Level};
@@ -62,9 +62,6 @@ enum Seen {
     OperatorAction(OperatorAction),
     Pause(Duration),
 }
-
-/// For each node that was asked, the events that this node has missed.
-type Answers = Vec<Vec<HistoryEvent>>;
 
 /// The event loop's end of the queue to the task.
 #[derive(Debug, Clone)]

@@ -44,7 +44,7 @@ pub async fn follow(api: Api) {
             answers = &mut fetching => answers,
             _ = observing => return,
         };
-        api.history.add_fetched(answers).await;
+        api.history.add_fetched(witnesses.answered(answers)).await;
     }
 }
 

@@ -246,6 +246,42 @@ fn every_node_reports_who_changed_what_even_after_an_absence() {
     cluster.check_journals(&cluster.all()).unwrap();
 }
 
+/// Node 3 asks what it has missed, and has left the ring again when the answer arrives.
+#[test]
+fn an_answer_during_the_next_absence_doubles_and_hides_no_event() {
+    let cluster = &Cluster::formed("late-answer", 3).unwrap();
+    let nft = |command: &str| cluster.node(2).sh(&format!("nft '{command}'")).unwrap();
+    let close = |table: &str, packets: &str| {
+        let chain = format!("add chain inet {table} in {{ type filter hook input priority 0; }}");
+        nft(&format!("add table inet {table}; {chain}; add rule inet {table} in {packets} drop"));
+    };
+    let miss = |command: &str| {
+        close("ring", "udp dport 5405");
+        cluster.wait_in_step(&[0, 1], MAX_WAIT).unwrap();
+        as_alice(cluster, 1, command);
+    };
+    let come_back = || {
+        nft("delete table inet ring");
+        cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
+    };
+    // The request that follows its join is over.
+    wait_for(cluster, 2, EventKind::NodeAdded, true);
+    close("answers", "tcp sport 7777");
+    miss(&format!("vip add {WEB} {VIP}"));
+    come_back();
+    // A node asks a second after its return, and nothing shows that it has.
+    std::thread::sleep(Duration::from_secs(3));
+    miss("standby --yes node3");
+    nft("delete table inet answers");
+    wait_for(cluster, 2, EventKind::VipAdded, true);
+    as_alice(cluster, 1, "maintenance on --yes");
+    come_back();
+    for kind in [EventKind::StandbyOn, EventKind::MaintenanceOn] {
+        let events = wait_for(cluster, 2, kind, true);
+        assert!(matches!(&events[..], [event] if event.by.is_some()), "{events:#?}");
+    }
+}
+
 #[test]
 fn users_have_only_their_permissions_and_are_refused_clearly() {
     let cluster = Cluster::formed("access", 1).unwrap();

@@ -2,7 +2,8 @@
 //!
 //! 1. A node with quorum marks each event with the nodes that are away, and with the epoch ([`Missed`]).
 //! 2. A node that meets others again ([`Witnesses`]) asks them for the events that it has missed, in later epochs than
-//!    any that it has fetched before. No clocks are compared.
+//!    any that it has fetched before. No clocks are compared. An answer can arrive during the next absence, so the node
+//!    only keeps the epochs that were over when it asked.
 //! 3. It takes the longest answer: two nodes word the same incident differently, so answers are not mixed.
 //! 4. What it saw itself without quorum stays. What it only noticed on its return has no author, no duration and the
 //!    wrong time: the fetched event replaces it.
@@ -36,8 +37,28 @@ pub(super) struct Absence {
     operational: Option<Time>,
     /// The phase of the status, while its events may also be in another node's history as missed by this one.
     unsettled: Option<Phase>,
-    /// Those events, each with whether this node was without quorum.
-    noticed: Vec<(HistoryEvent, bool)>,
+    /// Those events.
+    noticed: Vec<Noticed>,
+    /// The epoch in which this node was last operational.
+    last_epoch: u64,
+}
+
+/// An event that this node has reported during an absence, or on its return.
+#[derive(Debug)]
+struct Noticed {
+    event: HistoryEvent,
+    /// This node was without quorum.
+    is_first_hand: bool,
+    /// The epoch in which the absence began.
+    epoch: u64,
+}
+
+/// What other nodes have answered about the epochs before `epoch`.
+#[derive(Debug)]
+pub struct Answers {
+    epoch: u64,
+    /// For each node, the events that this node has missed.
+    events: Vec<Vec<HistoryEvent>>,
 }
 
 impl Tracker {
@@ -75,6 +96,7 @@ impl Tracker {
     pub(super) fn end_absence(&mut self) {
         if self.absence.operational.is_some() {
             (self.absence.is_late, self.absence.unsettled) = (false, None);
+            self.absence.last_epoch = self.absence.epochs.1;
         }
     }
 
@@ -89,7 +111,8 @@ impl Tracker {
             if let Some(phase) = absence.unsettled
                 && absence.noticed.len() < MAX_RECENT_EVENTS * 4
             {
-                absence.noticed.push((event.clone(), phase == Phase::Inquorate));
+                let (is_first_hand, epoch) = (phase == Phase::Inquorate, absence.last_epoch);
+                absence.noticed.push(Noticed { event: event.clone(), is_first_hand, epoch });
             }
             // A node does not see its own return. Each node sees new keys by itself when it returns.
             let nodes: BTreeSet<_> =
@@ -103,8 +126,8 @@ impl Tracker {
     }
 
     /// Numbers the events that this node has missed, from the answers of the nodes that it has asked.
-    pub fn fetched(&mut self, answers: Vec<Vec<HistoryEvent>>) -> Vec<HistoryEvent> {
-        let mut events = answers.into_iter().max_by_key(Vec::len).unwrap_or_default();
+    pub fn fetched(&mut self, answers: Answers) -> Vec<HistoryEvent> {
+        let mut events = answers.events.into_iter().max_by_key(Vec::len).unwrap_or_default();
         events.drain(..events.len().saturating_sub(MAX_FETCHED));
         if events.is_empty() {
             return events;
@@ -112,7 +135,8 @@ impl Tracker {
         // By the number on the other node.
         let (mut numbers, mut replaced) = (BTreeMap::new(), BTreeMap::new());
         let mut open: Vec<&HistoryEvent> = events.iter().collect();
-        for (own, is_first_hand) in std::mem::take(&mut self.absence.noticed) {
+        let answered = self.absence.noticed.extract_if(.., |noticed| noticed.epoch < answers.epoch);
+        for Noticed { event: own, is_first_hand, .. } in answered {
             // A node sees the beginning of its absence, and on its return how things have ended.
             let mut same = (0..open.len()).filter(|at| subject(open[*at]) == subject(&own));
             let Some(at) = (if is_first_hand { same.next() } else { same.next_back() }) else { continue };
@@ -167,6 +191,8 @@ pub struct Witnesses {
     stayed: BTreeSet<u32>,
     /// The epoch at that time.
     epoch: u64,
+    /// An answer had events of an epoch that was not over.
+    has_left_events: bool,
 }
 
 impl Witnesses {
@@ -180,7 +206,8 @@ impl Witnesses {
     /// The nodes to ask now.
     pub fn take(&mut self, status: &ClusterStatus) -> BTreeSet<u32> {
         // A node that was suspended may never see the others go, but they have begun an epoch without it.
-        if epoch(status) > self.epoch + 1 {
+        let was_left_out = epoch(status) > self.epoch + 1;
+        if std::mem::take(&mut self.has_left_events) || was_left_out {
             self.stayed.clear();
         }
         let stayed = std::mem::replace(&mut self.stayed, present(status));
@@ -190,6 +217,15 @@ impl Witnesses {
             .iter()
             .filter(|node| node.program.as_deref().is_none_or(|it| Feature::SharedHistory.is_in(it)));
         can_answer.map(|node| node.id).filter(|id| self.stayed.contains(id) && !stayed.contains(id)).collect()
+    }
+
+    /// Keeps the events of the epochs that were over at the last [`Witnesses::take`]. The next one asks for the rest.
+    pub fn answered(&mut self, mut events: Vec<Vec<HistoryEvent>>) -> Answers {
+        let epoch = self.epoch;
+        let is_over = |event: &HistoryEvent| event.missed.as_ref().is_some_and(|it| it.epoch < epoch);
+        self.has_left_events = !events.iter().flatten().all(is_over);
+        events.iter_mut().for_each(|answer| answer.retain(is_over));
+        Answers { epoch, events }
     }
 }
 

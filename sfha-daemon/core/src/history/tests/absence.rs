@@ -1,7 +1,7 @@
 //! `n2`, which has the VIP, is away; `n1` stays.
 
 use super::*;
-use crate::history::absence::{MAX_FETCHED, Witnesses, fetched_epoch, is_missed};
+use crate::history::absence::{Answers, MAX_FETCHED, Witnesses, fetched_epoch, is_missed};
 
 type Changes = Vec<(&'static str, Value)>;
 
@@ -37,6 +37,10 @@ impl Scene {
         steps.iter().flat_map(|(ms, changes)| self.after(*ms, &changes.concat())).collect()
     }
 
+    fn cluster_status(&self) -> ClusterStatus {
+        serde_json::from_value(self.status.clone()).unwrap()
+    }
+
     /// As `n1` sees an absence that begins in this epoch.
     fn n2_goes_and_returns(&mut self, epoch: u64, holder: &str) -> Vec<HistoryEvent> {
         self.steps(&[
@@ -50,6 +54,14 @@ impl Scene {
 
 fn missed(history: &[HistoryEvent], node: &str, after: Option<u64>) -> Vec<HistoryEvent> {
     history.iter().filter(|event| is_missed(event, node, after)).cloned().collect()
+}
+
+/// The answers to a node that has asked in that epoch.
+fn asked_in(epoch: u64, events: Vec<Vec<HistoryEvent>>) -> Answers {
+    let (mut scene, mut witnesses) = (Scene::of_n2(), Witnesses::default());
+    scene.after(0, &phase("operational", epoch));
+    witnesses.take(&scene.cluster_status());
+    witnesses.answered(events)
 }
 
 #[test]
@@ -67,7 +79,7 @@ fn a_node_that_was_cut_off_gets_the_duration_that_it_could_not_know_and_no_dupli
     assert_eq!(find(EventKind::QuorumRegained).duration_ms, Some(5800));
 
     let answer = missed(&witness, "n2", None);
-    let fetched = scene.tracker.fetched(vec![answer[..1].to_vec(), answer, Vec::new()]);
+    let fetched = scene.tracker.fetched(asked_in(3, vec![answer[..1].to_vec(), answer, Vec::new()]));
     assert_eq!(kinds(&fetched), [EventKind::NodeLost, EventKind::VipMoved, EventKind::NodeBack]);
     assert!(fetched.iter().all(|event| event.fetched && event.seen_by == "n1"));
     let first = own.last().unwrap().id + 1;
@@ -103,10 +115,64 @@ fn each_absence_is_fetched_once_and_only_by_the_node_that_was_away() {
     let all = [first.clone(), second.clone(), between].concat();
     assert_eq!(missed(&all, "n3", None), []);
     assert_eq!(missed(&all, "n2", None), [first.clone(), second.clone()].concat());
-    let fetched = Tracker::new("n2", 0).fetched(vec![first]);
+    let fetched = Tracker::new("n2", 0).fetched(asked_in(3, vec![first]));
     assert_eq!(missed(&all, "n2", fetched_epoch(fetched.iter())), second);
-    let many = all.iter().cycle().take(MAX_FETCHED + 1).cloned().collect();
-    assert_eq!(Tracker::new("n2", 0).fetched(vec![many]).len(), MAX_FETCHED);
+    let many = second.iter().cycle().take(MAX_FETCHED + 1).cloned().collect();
+    assert_eq!(Tracker::new("n2", 0).fetched(asked_in(5, vec![many])).len(), MAX_FETCHED);
+}
+
+#[test]
+fn an_answer_that_arrives_during_or_after_the_next_absence_doubles_and_hides_no_event() {
+    let standby = || vec![("/nodes/1/standby", json!(true))];
+    let maintenance = || vec![("/maintenance", json!(true))];
+    let mut witness = Scene::new();
+    let first = witness.n2_goes_and_returns(1, "n3");
+    let second = witness.steps(&[
+        (10, &[n2_online(false), phase("operational", 4)]),
+        (10, &[standby()]),
+        (10, &[maintenance()]),
+        (10, &[n2_online(true), phase("operational", 5)]),
+    ]);
+    let own_steps = [
+        [others_online(false), phase("inquorate", 3), vec![], vec![]],
+        [others_online(true), phase("operational", 5), standby(), maintenance()],
+    ];
+    for (written, own_before) in (0..=second.len()).flat_map(|n| (0..=2).map(move |own| (n, own))) {
+        let case = format!("an answer with {written} events of the next absence, after {own_before} steps");
+        let (mut scene, mut history) = (Scene::of_n2(), Vec::new());
+        scene.after(10, &phase("operational", 3));
+        for step in &own_steps[..own_before] {
+            history.extend(scene.after(10, &step.concat()));
+        }
+        history.extend(scene.tracker.fetched(asked_in(3, vec![[&first, &second[..written]].concat()])));
+        for step in &own_steps[own_before..] {
+            history.extend(scene.after(10, &step.concat()));
+        }
+        let rest = missed(&[&first[..], &second].concat(), "n2", fetched_epoch(history.iter()));
+        history.extend(scene.tracker.fetched(asked_in(5, vec![rest])));
+
+        let is_shown = |event: &&HistoryEvent| history.iter().all(|it| it.replaces != Some(event.id));
+        for kind in [EventKind::StandbyOn, EventKind::MaintenanceOn] {
+            let shown = history.iter().filter(is_shown).filter(|event| event.kind == kind);
+            assert_eq!(Vec::from_iter(shown.map(|event| &event.seen_by)), ["n1"], "{kind:?}: {case}");
+        }
+    }
+}
+
+/// A node is operational a moment before the epoch of its return begins.
+#[test]
+fn a_node_that_has_asked_too_early_asks_again_in_the_next_epoch() {
+    let events = Scene::new().n2_goes_and_returns(1, "n3");
+    for (epoch, wanted) in [(2, &[1, 3][..]), (3, &[])] {
+        let (mut scene, mut witnesses) = (Scene::of_n2(), Witnesses::default());
+        scene.after(10, &phase("operational", epoch));
+        witnesses.take(&scene.cluster_status());
+        witnesses.answered(vec![events.clone()]);
+        assert!(!witnesses.observe(&scene.cluster_status()), "not before the epoch is over");
+        scene.after(10, &phase("operational", epoch + 1));
+        assert!(witnesses.observe(&scene.cluster_status()));
+        assert_eq!(Vec::from_iter(witnesses.take(&scene.cluster_status())), wanted, "epoch {epoch}");
+    }
 }
 
 #[test]
@@ -132,7 +198,7 @@ fn a_node_asks_those_that_it_has_met_since_it_last_asked() {
         scene.status["nodes"][2]["program"] = json!("0.2.0");
         let mut after = |changes: &Changes| {
             scene.after(1, changes);
-            serde_json::from_value::<ClusterStatus>(scene.status.clone()).unwrap()
+            scene.cluster_status()
         };
         let start = after(&vec![]);
         assert!(witnesses.observe(&start));
