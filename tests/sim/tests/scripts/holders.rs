@@ -380,6 +380,25 @@ fn a_vip_moves_once_its_next_holder_has_a_lease() {
     });
 }
 
+/// Node 2 still has the end of its last lease, by datagrams or through the ring, when the VIP returns to it.
+#[test]
+fn a_lease_that_was_left_over_does_not_end_just_after_a_start() {
+    for lost in [0, 1000] {
+        Script::nodes(3).leased().vip_on(2).seeds(1).run(|s| {
+            s.set_line(2, Line { up: ms(100), lost, ..late(0) });
+            let length = if lost == 0 { s.timing().lease() } else { s.timing().ring_lease() };
+            for sixteenths in 0..=16 {
+                s.move_to(1, "vip");
+                s.within(secs(3), |s| s.holds(1, "vip"));
+                s.wait(length * sixteenths / 16);
+                s.move_to(2, "vip");
+                s.within(secs(3), |s| s.holds(2, "vip"));
+                s.throughout(secs(2), |s| s.holds(2, "vip") && s.core(2, Cluster::is_established));
+            }
+        });
+    }
+}
+
 #[test]
 fn an_idle_node_that_is_lost_with_the_holder_costs_no_time() {
     cluster(5).run(|s| {

@@ -250,8 +250,11 @@ impl Membership {
             lease.stayed.clear();
             lease.ring.end_by(now);
         }
-        lease.until.take_if(|until| *until <= now);
-        lease.ring.expire(now);
+        // Nothing renews the lease of an idle node. After a start, its rest has to last until the next votes arrive.
+        let is_idle = holds == 0 && !lease.terms.is_wanted;
+        let margin = if is_idle { cx.state.timing().lease() } else { Duration::ZERO };
+        lease.until.take_if(|until| *until <= now + margin / 2);
+        lease.ring.expire(now + margin);
         let has_lease = lease.allows_start();
         lease.first_by.take_if(|by| has_lease || *by <= now);
         lease.has_lapsed &= !is_operational;
