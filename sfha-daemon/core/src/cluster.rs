@@ -150,7 +150,8 @@ impl Cluster {
             Event::Disconnected => self.disconnected(now),
             Event::Fetched { state } => self.state_fetched(*state, now),
             Event::Surveyed { datagram } => {
-                if self.membership.survey_received(node_context!(self), *datagram, now) {
+                let (holds, out) = (self.local.held.len(), &mut self.outbox);
+                if self.membership.survey_received(node_context!(self), holds, out, *datagram, now) {
                     self.step_out(now);
                 }
             }

@@ -86,6 +86,8 @@ pub struct Survey {
     heard: BTreeMap<NodeId, Time>,
     /// The same for datagrams of full size that came in time.
     heard_full: BTreeMap<NodeId, Time>,
+    /// When a datagram last came over a path that is too slow to form a ring.
+    last_slow: Option<Time>,
     /// Paths that do not work, and for how many rounds in a row.
     failing: BTreeMap<Pair, u32>,
     /// A verdict on an earlier row of this node is about its busy daemon, not about its paths.
@@ -125,6 +127,9 @@ impl Survey {
             && echo.is_some_and(|row| row.sent >= self.judged_from);
         // The sender has kept that row until its next round, or the one after if a datagram was lost.
         let is_slow = age.is_some_and(|age| age > pace.round_trip + pace.interval * 2);
+        if age.is_some_and(|age| age > pace.round_trip) {
+            self.last_slow = Some(pace.now);
+        }
         let evicts = is_current && heard.iter().chain([&own]).any(|row| row.evicts.contains(&me));
         self.heard.insert(own.node, pace.now);
         if is_slow {
@@ -229,6 +234,12 @@ impl Survey {
     pub fn unreachable(&self, me: NodeId) -> BTreeSet<NodeId> {
         let other = |&(a, b): &Pair| (a == me).then_some(b).or((b == me).then_some(a));
         self.failing.keys().filter_map(other).collect()
+    }
+
+    /// Whether a path of this node has been slow lately. Verdicts still arrive for a while after its queue has drained.
+    #[must_use]
+    pub fn was_slow(&self, pace: Pace) -> bool {
+        self.last_slow.is_some_and(|at| pace.is_within(KEPT_ROUNDS, at))
     }
 
     /// The last row of another node.

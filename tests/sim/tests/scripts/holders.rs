@@ -490,6 +490,32 @@ fn a_slow_node_stays_out_and_is_named() {
     });
 }
 
+fn is_holder_named(s: &Run) -> bool {
+    s.shows(2, |status| !status.nodes[0].stepped_out.is_empty())
+}
+
+/// The holder's own transfer fills the queue of its line for some seconds.
+#[test]
+fn a_slow_holder_stays_in_a_ring_that_works() {
+    cluster(3).profile(Profile::Wan).run(|s| {
+        for delay in [1100, 700, 0] {
+            s.set_line(1, late(delay));
+            s.throughout(secs(8), |s| serves(s) && !is_holder_named(s));
+        }
+    });
+}
+
+#[test]
+fn a_slow_holder_steps_out_once_its_ring_delivers_nothing() {
+    cluster(3).profile(Profile::Wan).run(|s| {
+        s.set_line(1, late(1100));
+        s.throughout(secs(8), |s| !is_holder_named(s));
+        s.delay(Delay::Rings);
+        s.set_line(1, Line { spares_ring: false, ..late(1100) });
+        s.within(secs(6), is_holder_named);
+    });
+}
+
 #[test]
 fn a_node_that_flaps_stays_out_until_it_is_needed() {
     cluster(3).run(|s| {

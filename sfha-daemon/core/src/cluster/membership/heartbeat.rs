@@ -76,6 +76,11 @@ impl Heartbeat {
         self.sent.is_some()
     }
 
+    /// A heartbeat has been under way for that long.
+    pub(super) fn has_waited(&self, time: Duration, now: Time) -> bool {
+        self.sent.is_some_and(|sent| sent + time <= now)
+    }
+
     pub(super) fn hello_sent(&mut self, round: Round, now: Time) {
         self.hello = Some((round, now));
     }

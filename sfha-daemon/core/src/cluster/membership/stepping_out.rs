@@ -152,7 +152,14 @@ impl Membership {
     }
 
     /// Returns whether this node has just been evicted.
-    pub(crate) fn survey_received(&mut self, cx: &NodeContext<'_>, datagram: Datagram, now: Time) -> bool {
+    pub(crate) fn survey_received(
+        &mut self,
+        cx: &NodeContext<'_>,
+        holds: usize,
+        out: &mut Outbox,
+        datagram: Datagram,
+        now: Time,
+    ) -> bool {
         let Datagram { mut report, instance, is_full } = datagram;
         let (me, pace) = (cx.me, pace(cx, now));
         if !self.can_survey(cx) || report.own.node == me || !cx.state.nodes.contains_key(&report.own.node) {
@@ -172,6 +179,11 @@ impl Membership {
         if !self.stepping_out.survey.receive(me, report, is_full, pace) {
             return false;
         }
+        if holds > 0 && self.is_only_slow(cx, now) {
+            // It stays for as long as these come back.
+            self.send_heartbeat(out, now);
+            return false;
+        }
         let avoids = self.stepping_out.survey.unreachable(me);
         if avoids.is_empty() {
             return false;
@@ -187,6 +199,14 @@ impl Membership {
             .eviction
             .replace(Eviction { avoids, confirmed: now, probation, flaps: false })
             .is_none()
+    }
+
+    /// This node's line is slow, and its ring works all the same: Corosync keeps a ring over a line on which it forms none.
+    fn is_only_slow(&self, cx: &NodeContext<'_>, now: Time) -> bool {
+        self.stepping_out.survey.was_slow(pace(cx, now))
+            && self.is_operational()
+            && self.group.ring_agrees()
+            && !self.heartbeat.has_waited(cx.state.timing().token(), now)
     }
 
     /// This node holds nothing, and has just lost quorum. Each return stalls commands and synchronous copies, and may draw
