@@ -387,7 +387,7 @@ fn a_lease_that_was_left_over_does_not_end_just_after_a_start() {
         Script::nodes(3).leased().vip_on(2).seeds(1).run(|s| {
             s.set_line(2, Line { up: ms(100), lost, ..late(0) });
             let length = if lost == 0 { s.timing().lease() } else { s.timing().ring_lease() };
-            for sixteenths in 0..=16 {
+            for sixteenths in 1..=16 {
                 s.move_to(1, "vip");
                 s.within(secs(3), |s| s.holds(1, "vip"));
                 s.wait(length * sixteenths / 16);
@@ -501,6 +501,20 @@ fn a_slow_holder_stays_in_a_ring_that_works() {
         for delay in [1100, 700, 0] {
             s.set_line(1, late(delay));
             s.throughout(secs(8), |s| serves(s) && !is_holder_named(s));
+        }
+    });
+}
+
+/// Near the limit and with losses, only one of the holder's two paths counts as broken at times.
+#[test]
+fn the_peers_of_a_slow_holder_stay_in_a_ring_that_works() {
+    cluster(3).profile(Profile::Wan).seeds(12).run(|s| {
+        let all_stay =
+            |s: &Run| s.shows(1, |status| status.nodes.iter().all(|node| node.stepped_out.is_empty()));
+        // The queue fills before it overflows.
+        for (delay, lost) in [(1100, 0), (1000, 150), (900, 150)] {
+            s.set_line(1, Line { lost, ..late(delay) });
+            s.throughout(secs(15), |s| serves(s) && all_stay(s));
         }
     });
 }

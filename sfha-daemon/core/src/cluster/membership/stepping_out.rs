@@ -179,13 +179,16 @@ impl Membership {
         if !self.stepping_out.survey.receive(me, report, is_full, pace) {
             return false;
         }
-        if holds > 0 && self.is_only_slow(cx, now) {
-            // It stays for as long as these come back.
-            self.send_heartbeat(out, now);
-            return false;
-        }
         let avoids = self.stepping_out.survey.unreachable(me);
         if avoids.is_empty() {
+            return false;
+        }
+        // Of a holder's slow paths, only some may count as broken. The verdict is then on their other ends.
+        let is_holder = |node: &NodeId| self.stepping_out.survey.row(*node).is_some_and(|row| row.holds > 0);
+        let concerns_holder = holds > 0 || avoids.iter().all(is_holder);
+        if concerns_holder && self.is_only_slow(cx, now) {
+            // This node stays for as long as its heartbeats come back.
+            self.send_heartbeat(out, now);
             return false;
         }
         let probation = match (&self.stepping_out.eviction, self.stepping_out.probation) {
@@ -201,7 +204,7 @@ impl Membership {
             .is_none()
     }
 
-    /// This node's line is slow, and its ring works all the same: Corosync keeps a ring over a line on which it forms none.
+    /// A path of this node is slow, and its ring works all the same: Corosync keeps a ring over a line on which it forms none.
     fn is_only_slow(&self, cx: &NodeContext<'_>, now: Time) -> bool {
         self.stepping_out.survey.was_slow(pace(cx, now))
             && self.is_operational()
