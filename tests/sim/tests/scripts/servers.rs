@@ -4,7 +4,7 @@ use sfha_core::NodeId;
 use sfha_core::config::replicas::Driver;
 use sfha_core::state::in_sync::CopyCommand;
 use sfha_proto::readiness::Obstacle;
-use sfha_proto::replication::CopyTask;
+use sfha_proto::replication::{CopyState, CopyTask};
 use sfha_sim::Commit::{Asynchronous, Synchronous, Volatile};
 use sfha_sim::Mishap;
 
@@ -214,6 +214,20 @@ fn neither_standby_nor_a_shutdown_loses_an_asynchronous_write() {
             assert!(s.waits_for(3, WaitCause::CopyAhead));
         });
     }
+}
+
+/// The move fails for lack of the last writes. Node 1 has started its copy, and is not promoted again yet.
+#[test]
+fn standby_loses_no_asynchronous_write_just_after_a_move_has_come_back() {
+    two_copies(Script::nodes(3).db_on(1, Asynchronous).seeds(2)).run(|s| {
+        s.lag(2, secs(20));
+        s.wait(ms(500));
+        s.move_to(2, "db");
+        s.until(|s| s.shows(3, |status| status.services[0].copies[0].state == CopyState::Waiting));
+        s.command(1, Command::SetStandby { node: 1, standby: true });
+        s.wait(secs(10));
+        assert!(s.waits_for(3, WaitCause::CopyAhead));
+    });
 }
 
 #[test]

@@ -29,8 +29,9 @@ impl CleanStop {
     pub fn observe(cx: &GrantContext<'_>, name: &str) -> Option<Self> {
         cx.state.replicas_of(name).filter(|replicas| !replicas.is_durable())?;
         let record = cx.state.copies.get(name)?;
-        let number =
-            cx.ledger.copy(name, record.primary).filter(|it| it.state == CopyState::Stopped)?.number()?;
+        // It runs as a copy again if a move that lacked its last writes has brought the service back.
+        let has_stopped = |copy: &&CopyReport| matches!(copy.state, CopyState::Stopped | CopyState::Waiting);
+        let number = cx.ledger.copy(name, record.primary).filter(has_stopped)?.number()?;
         (!cx.grants.candidates(cx).contains(&record.primary))
             .then_some(Self { generation: record.generation, number })
     }
