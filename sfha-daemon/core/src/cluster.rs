@@ -343,7 +343,8 @@ impl Cluster {
         let needs_lease = !self.local.held.is_empty() || self.grants.expects_any(group_context!(self));
         self.membership.follow_lease(node_context!(self), &mut self.outbox, needs_lease, now);
         self.coordinate(now);
-        self.log.reload_corosync(group_context!(self), &mut self.outbox, now);
+        let may_have_lease = self.grants.is_removed_node_open(group_context!(self));
+        self.log.reload_corosync(group_context!(self), may_have_lease, &mut self.outbox, now);
         self.membership.notify_excluded(node_context!(self), &mut self.outbox, now);
         if self.grants.follow_losses(group_context!(self), &mut self.log.proposals, &mut self.outbox, now) {
             return self.settle(now);

@@ -370,6 +370,19 @@ fn a_holder_that_is_removed_while_it_is_outside_is_waited_for() {
     });
 }
 
+/// The three other nodes go on with leases, and have not closed the holder when Corosync could be reloaded.
+#[test]
+fn a_removal_ends_only_once_the_lease_of_that_node_is_known() {
+    Script::nodes(4).leased().vip_on(4).seeds(3).run(|s| {
+        s.delay(Delay::Rings);
+        s.form_ring(&[1, 2, 3]);
+        s.wait(secs(3));
+        assert!(s.holds(4, "vip"));
+        s.command(2, Command::RemoveNode { node: 4 });
+        s.within(secs(3), |s| s.holds(1, "vip") && s.core(1, |core| core.state().removing.is_empty()));
+    });
+}
+
 #[test]
 fn a_vip_moves_once_its_next_holder_has_a_lease() {
     Script::nodes(3).leased().vip_on(1).seeds(3).run(|s| {

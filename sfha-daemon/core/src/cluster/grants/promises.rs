@@ -142,6 +142,11 @@ impl Grants {
         nodes.filter(counts).map(|node| (node, self.missing_leases.end_of(cx, node))).collect()
     }
 
+    /// No majority has closed a removed node yet. It is only closed while the state remembers its removal.
+    pub(crate) fn is_removed_node_open(&self, cx: &GroupContext<'_>) -> bool {
+        cx.state.removing.iter().any(|node| self.lease_ends(cx).get(node) == Some(&None))
+    }
+
     /// The last of them, or a node that is not closed.
     pub(super) fn last_lease_end(&self, cx: &GroupContext<'_>) -> Result<Option<Time>, NodeId> {
         self.lease_ends(cx)

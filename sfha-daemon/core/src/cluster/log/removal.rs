@@ -103,8 +103,15 @@ impl Log {
         }
     }
 
-    /// One member reloads Corosync on all nodes, once the removal is on most disks.
-    pub(crate) fn reload_corosync(&mut self, cx: &GroupContext<'_>, out: &mut Outbox, now: Time) {
+    /// One member reloads Corosync on all nodes, once the removal is on most disks. `may_have_lease`: the members do not know
+    /// yet when the lease of the removed node ends, and `RemovalTold` would make them forget it.
+    pub(crate) fn reload_corosync(
+        &mut self,
+        cx: &GroupContext<'_>,
+        may_have_lease: bool,
+        out: &mut Outbox,
+        now: Time,
+    ) {
         let Some(removal) = &mut self.removal else { return };
         let again = removal.next_check <= now;
         if again {
@@ -123,7 +130,7 @@ impl Log {
         let known = cx.state.nodes.keys().filter(|id| written.contains(id)).count();
         let gone =
             !cx.state.removing.iter().any(|id| daemons.contains(id) || cx.membership.group.is_online(*id));
-        if !is_first || !all_here || known <= cx.state.nodes.len() / 2 || !(gone || late) {
+        if !is_first || !all_here || known <= cx.state.nodes.len() / 2 || !(gone || late) || may_have_lease {
             return;
         }
         let id = out.new_id();
