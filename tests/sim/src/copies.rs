@@ -108,6 +108,14 @@ impl World {
         self.daemon(node)?.core.state().copies.get(NAME)
     }
 
+    /// A node has a floor that is not on its disk yet.
+    pub(crate) fn is_writing_floor(&self) -> bool {
+        self.machines.values().any(|machine| {
+            let records = self.record(machine.id).zip(machine.disk.copies.get(NAME));
+            records.is_some_and(|(known, written)| known.floor != written.floor)
+        })
+    }
+
     fn data(&mut self, node: NodeId) -> &mut Data {
         let runs = self.machines.get(&node).is_some_and(|machine| machine.units.contains(UNIT));
         let data = self.database.copies.entry(node).or_default();

@@ -260,7 +260,9 @@ impl World {
             if !self.settling {
                 continue;
             }
-            if self.now >= self.observer.end {
+            // A primary records its floor at intervals, also in a quiet cluster.
+            let end = self.observer.end + if self.is_writing_floor() { 1000 * MS } else { 0 };
+            if self.now >= end {
                 return self.check_end();
             }
             if self.now >= *next_look.get_or_insert_with(|| self.earliest_end()) {
