@@ -531,6 +531,17 @@ fn the_peers_of_a_slow_holder_stay_in_a_ring_that_works() {
 }
 
 #[test]
+fn a_peer_makes_room_for_a_slow_holder_that_is_outside_its_ring() {
+    cluster(3).profile(Profile::Wan).run(|s| {
+        s.set_line(1, late(750));
+        s.set_line(2, late(350));
+        leave_holder_outside(s);
+        s.within(secs(8), |s| s.shows(3, |status| !status.nodes[1].stepped_out.is_empty()));
+        assert!(serves(s));
+    });
+}
+
+#[test]
 fn a_slow_holder_steps_out_once_its_ring_delivers_nothing() {
     cluster(3).profile(Profile::Wan).run(|s| {
         s.set_line(1, late(1100));

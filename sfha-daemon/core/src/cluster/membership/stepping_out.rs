@@ -186,7 +186,7 @@ impl Membership {
         // Of a holder's slow paths, only some may count as broken. The verdict is then on their other ends.
         let is_holder = |node: &NodeId| self.stepping_out.survey.row(*node).is_some_and(|row| row.holds > 0);
         let concerns_holder = holds > 0 || avoids.iter().all(is_holder);
-        if concerns_holder && self.is_only_slow(cx, now) {
+        if concerns_holder && self.is_only_slow(cx, &avoids, now) {
             // This node stays for as long as its heartbeats come back.
             self.send_heartbeat(out, now);
             return false;
@@ -204,9 +204,11 @@ impl Membership {
             .is_none()
     }
 
-    /// A path of this node is slow, and its ring works all the same: Corosync keeps a ring over a line on which it forms none.
-    fn is_only_slow(&self, cx: &NodeContext<'_>, now: Time) -> bool {
+    /// The paths to these nodes are slow, and the ring with them works all the same: Corosync keeps a ring over a line on which
+    /// it forms none.
+    fn is_only_slow(&self, cx: &NodeContext<'_>, nodes: &BTreeSet<NodeId>, now: Time) -> bool {
         self.stepping_out.survey.was_slow(pace(cx, now))
+            && nodes.iter().all(|node| self.group.is_online(*node))
             && self.is_operational()
             && self.group.ring_agrees()
             && !self.heartbeat.has_waited(cx.state.timing().token(), now)
