@@ -22,13 +22,13 @@ use walkdir::WalkDir;
 
 use crate::plan::volume::layout::Chunks;
 
-/// Makes an ioctl on `path`. Its arguments start as zeros, and any pointer that `fill` sets must outlive the call.
+/// Makes an ioctl on `path`. Its arguments start as zeros, and `fill` sets no pointer in them.
 fn call<T: Copy>(path: &Path, request: u32, fill: impl FnOnce(&mut T)) -> io::Result<T> {
     let folder = File::open(path)?;
     // SAFETY: each caller in this file names the C type of its request, for which zeros are a valid value.
     let mut arguments: T = unsafe { std::mem::zeroed() };
     fill(&mut arguments);
-    // SAFETY: the kernel reads and writes only `arguments`, and reads what they point to.
+    // SAFETY: the kernel reads and writes only `arguments`.
     let status = unsafe { libc::ioctl(folder.as_raw_fd(), request as _, &raw mut arguments) };
     if status < 0 { Err(io::Error::last_os_error()) } else { Ok(arguments) }
 }
@@ -134,19 +134,17 @@ pub fn chunks(path: &Path) -> io::Result<Option<[Chunks; 2]>> {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Contents {
     Data,
-    /// As `Data`, but blocks that the parent snapshot has are sent as references to the parent.
-    DataOrClones,
     Lengths,
 }
 
+/// Unlike `btrfs send -p`, this does not offer the parent as a source of clones. A direct write can fill reserved room while the
+/// parent is taken. The parent then reads zeros from blocks that it shares with `snapshot`, and the kernel would clone those zeros.
 pub fn send(snapshot: &Path, parent: Option<&Path>, contents: Contents, to: PipeWriter) -> io::Result<()> {
-    let mut parent = parent.map(inspect).transpose()?.map_or(0, |it| it.id);
+    let parent = parent.map(inspect).transpose()?.map_or(0, |it| it.id);
     let fill = |it: &mut btrfs_ioctl_send_args| {
         (it.send_fd, it.parent_root) = (to.as_raw_fd().into(), parent);
-        match contents {
-            Contents::Data => {}
-            Contents::DataOrClones => (it.clone_sources, it.clone_sources_count) = (&raw mut parent, 1),
-            Contents::Lengths => it.flags = BTRFS_SEND_FLAG_NO_FILE_DATA.into(),
+        if contents == Contents::Lengths {
+            it.flags = BTRFS_SEND_FLAG_NO_FILE_DATA.into();
         }
     };
     call(snapshot, BTRFS_IOC_SEND, fill).map(drop)

@@ -104,9 +104,8 @@ fn send(
     (snapshot, parent): (Snapshot, Option<Snapshot>),
     takes_compact: bool,
 ) -> Result<io::Result<()>> {
-    let base = parent.filter(|_| takes_compact);
-    let contents = if base.is_some() { Contents::DataOrClones } else { Contents::Data };
-    let begin = || Stream::of(&store.path(&snapshot), parent.map(|it| store.path(&it)).as_deref(), contents);
+    let begin =
+        || Stream::of(&store.path(&snapshot), parent.map(|it| store.path(&it)).as_deref(), Contents::Data);
     let mut stream = begin()?;
     if parent.is_none() {
         let begun: Begun = link.receive()?;
@@ -126,8 +125,8 @@ fn send(
         note_activity(store, copy, Some(Instant::now()));
         Ok(())
     };
-    if let Some(base) = base {
-        stream::compact(stream.commands(), &base.name(), write)?;
+    if takes_compact && parent.is_some() {
+        stream::compact(stream.commands(), write)?;
     } else {
         while let count @ 1.. = stream.bytes.fill_buf()?.len() {
             write(stream.bytes.buffer())?;

@@ -78,12 +78,14 @@ mod tests {
     use super::*;
     use crate::system;
     use crate::volume::image::Image;
-    use crate::volume::stream::{CTRANSID, DATA, END, HEADER, MKFILE, OFFSET, PATH, UUID, WRITE};
+    use crate::volume::stream::{DATA, END, HEADER, MKFILE, OFFSET, PATH, WRITE};
 
     // Commands and attributes of version 1 of the stream.
     const SUBVOL: u16 = 1;
     const MKNOD: u16 = 5;
     const SYMLINK: u16 = 8;
+    const UUID: u16 = 1;
+    const CTRANSID: u16 = 2;
     const INO: u16 = 3;
     const MODE: u16 = 5;
     const RDEV: u16 = 8;

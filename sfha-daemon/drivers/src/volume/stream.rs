@@ -21,7 +21,6 @@ const PIPE_BYTES: i32 = 1 << 20;
 const SNAPSHOT: u16 = 2;
 pub const MKFILE: u16 = 3;
 pub const WRITE: u16 = 15;
-const CLONE: u16 = 16;
 const TRUNCATE: u16 = 17;
 const CHMOD: u16 = 18;
 pub const END: u16 = 21;
@@ -30,15 +29,10 @@ const UPDATE_EXTENT: u16 = 22;
 const FALLOCATE: u16 = 23;
 
 // Attributes.
-pub const UUID: u16 = 1;
-pub const CTRANSID: u16 = 2;
 const SIZE: u16 = 4;
 pub const PATH: u16 = 15;
 pub const OFFSET: u16 = 18;
 pub const DATA: u16 = 19;
-const CLONE_UUID: u16 = 20;
-const CLONE_CTRANSID: u16 = 21;
-const CLONE_PATH: u16 = 22;
 const FALLOCATE_MODE: u16 = 25;
 
 static ZEROS: [u8; 4096] = [0; _];
@@ -146,10 +140,9 @@ impl Command {
     }
 }
 
-/// Rewrites a stream of [`Contents::DataOrClones`], so that any copy can take it, and so that it carries no zeros.
+/// Rewrites a stream so that it carries no zeros.
 pub fn compact(
     mut commands: impl Iterator<Item = Command>,
-    parent_name: &str,
     mut write: impl FnMut(&[u8]) -> Result<()>,
 ) -> Result<()> {
     let Some(first) = commands.next() else { return Ok(()) };
@@ -164,25 +157,10 @@ pub fn compact(
         write(&ended.map(Zeros::into_hole).unwrap_or_default())?;
         match zeros {
             Some(next) => run = Some(Zeros { start: run.map_or(next.start, |it| it.start), ..next }),
-            None if command.kind() == CLONE && command.get(CLONE_UUID)? != first.get(UUID)? => {
-                write(&clone_by_path(&command, &first, parent_name)?.0)?;
-            }
             None => write(&command.0)?,
         }
     }
     Ok(())
-}
-
-/// Rewrites a clone command to find its source by path, in the parent beside the new snapshot. Before 6.10.1,
-/// `btrfs receive` does not find a parent by its UUID on the node that made that parent.
-fn clone_by_path(clone: &Command, first: &Command, parent_name: &str) -> Result<Command> {
-    let path = [format!("../{parent_name}/").as_bytes(), clone.get(CLONE_PATH)?].concat();
-    let source =
-        [(CLONE_UUID, first.get(UUID)?), (CLONE_CTRANSID, first.get(CTRANSID)?), (CLONE_PATH, &path[..])];
-    Ok(Command::new(
-        CLONE,
-        clone.attributes().filter(|it| source.iter().all(|new| new.0 != it.0)).chain(source),
-    ))
 }
 
 /// A range of a file that has only zeros. btrfs sends holes and reserved room as zeros.

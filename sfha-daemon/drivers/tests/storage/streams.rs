@@ -1,5 +1,12 @@
 //! What the streams of a volume carry.
 
+use std::fs::File;
+use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};
+use std::path::Path;
+use std::thread;
+
+use rustix::fs::{FallocateFlags, fallocate};
+
 use crate::churn::{churn, describe};
 use crate::unit::Unit;
 use crate::volumes::{SUM, copied};
@@ -23,7 +30,7 @@ fn little_is_sent_for_preallocated_sparse_and_cloned_files_in_both_directions() 
             "fallocate -l 18M log",
             "seq 9999 >sparse; truncate -s 140M sparse",
             "fallocate -p -o 4096 -l 1M sparse",
-            "cp --reflink data clone; mv clone data",
+            "cp --reflink data clone",
         ] {
             from.in_folder(change);
             to.catch_up_with(from);
@@ -41,9 +48,11 @@ fn little_is_sent_for_preallocated_sparse_and_cloned_files_in_both_directions() 
 #[ignore = "needs root"]
 fn a_copy_that_rejects_a_compact_stream_gets_a_plain_one() {
     let [first, second] = copied("head -c 1M /dev/urandom >data");
-    second.wrap_receive(r"sed 's|\.\./2.......T|x&|'");
+    // This damages each command that punches a hole.
+    second.wrap_receive(r"sed 's|\x19\x00\x04\x00\x03|x&|'");
     first.restart();
-    let before = first.in_folder(&format!("cp --reflink data clone; rm data; {SUM}"));
+    let before =
+        first.in_folder(&format!("dd if=/dev/zero of=data bs=64K count=1 conv=notrunc status=none; {SUM}"));
     second.take_over_from(&first);
     assert_eq!((second.in_folder(SUM), second.full_copies().len()), (before, 1));
     second.host.sh("grep 'btrfs receive' /run/log");
@@ -85,4 +94,42 @@ fn holes_replace_no_data_between_them() {
     let before = first.in_folder(&format!("for it in 1 5; do dd if=/dev/zero of=file bs=8K count=1 seek=$it conv=notrunc status=none; done; {SUM}"));
     second.take_over_from(&first);
     assert_eq!(second.in_folder(SUM), before);
+}
+
+/// Extends a file as InnoDB does: it reserves room, and fills that room past the page cache.
+fn fill_directly(path: &Path) {
+    #[repr(align(4096))]
+    struct Block([u8; 4096]);
+    const STEP: u64 = 64 << 10;
+
+    let file = File::options().write(true).create_new(true).custom_flags(libc::O_DIRECT).open(path).unwrap();
+    let block = Block([b'x'; _]);
+    for offset in (0..8 << 20).step_by(block.0.len()) {
+        if offset % STEP == 0 {
+            fallocate(&file, FallocateFlags::empty(), offset, STEP).unwrap();
+        }
+        file.write_all_at(&block.0, offset).unwrap();
+    }
+}
+
+#[test]
+#[ignore = "needs root"]
+fn direct_writes_into_reserved_room_arrive_although_snapshots_interrupt_them() {
+    let [first, second] = Unit::pair();
+    [&first, &second].iter().for_each(|it| it.megabytes.set(512));
+    first.import("true");
+    first.lead(1);
+    assert_eq!(second.rebuild(false), sfha_core::driver::Answer::Done);
+    let folder = first.host.path("/srv/app");
+    let writers = ["a", "b", "c", "d"]
+        .map(|name| folder.join(name))
+        .map(|path| thread::spawn(move || fill_directly(&path)));
+    while !writers.iter().all(thread::JoinHandle::is_finished) {
+        second.catch_up_with(&first);
+    }
+    writers.into_iter().for_each(|it| it.join().unwrap());
+    let before = first.in_folder("cksum *");
+    second.take_over_from(&first);
+    assert_eq!(second.in_folder("cksum *"), before);
+    assert_nothing_rejected(&second);
 }

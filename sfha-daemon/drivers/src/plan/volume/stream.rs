@@ -15,8 +15,7 @@ pub struct Want {
     /// replica may be the only node that knows them.
     #[serde(default)]
     pub parents: Parents,
-    /// The copy accepts a stream with holes, and with clones from its parent. `btrfs receive` refuses
-    /// holes before 5.19.
+    /// The copy accepts a stream with holes. `btrfs receive` refuses holes before 5.19.
     #[serde(default)]
     pub takes_compact: bool,
     /// The largest size to which the host of the copy lets it grow.
