@@ -80,10 +80,8 @@ fn fill_and_half_empty(with_small_files: bool) {
     unit.lead(2);
     // A snapshot in the middle of the removal would keep a part of the room.
     unit.in_folder("pkill -STOP -x sfhad");
-    if with_small_files {
-        // With lent room, the volume may be below 90 %, and would rightly keep the snapshot that has the large files.
-        unit.in_folder("n=0; while fallocate -l 8M late$n; do n=$((n + 1)); done");
-    }
+    // With lent room, the volume may be below 90 %, and would rightly keep the snapshot that has the large files.
+    unit.in_folder("n=0; while fallocate -l 8M late$n; do n=$((n + 1)); done");
     unit.in_folder("rm big*[0-6]; pkill -CONT -x sfhad");
     // The repacking and the return of the lent room are two steps, and a full volume rests for up to a minute before each.
     wait_within(Duration::from_secs(300), (true, true, true), || {
