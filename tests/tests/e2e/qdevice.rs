@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use sfha_proto::config::Reloaded;
-use sfha_proto::status::{DeviceProblem, HoldRule, Phase, QuorumDevice, QuorumStatus};
+use sfha_proto::status::{ClusterStatus, DeviceProblem, HoldRule, Phase, QuorumDevice, QuorumStatus};
 use sfha_tests::cluster::{CLUSTER, Cluster, MAX_WAIT, NOTED_UNIT, VIP, now};
 use sfha_tests::lab::{Endpoint, LabOptions, Line, wait_until};
 
@@ -38,8 +38,13 @@ fn wait_voted_by(cluster: &Cluster, witness: usize, nodes: &[usize]) {
             too_far: None,
         }),
     };
+    // For a moment, Corosync counts the votes of a smaller ring with the vote that the device gave to the previous one.
+    let has_voted = |status: ClusterStatus| {
+        let online = status.nodes.iter().filter(|it| it.online).count();
+        status.quorum == wanted && online == nodes.len() && status.phase == Phase::Operational
+    };
     for node in nodes {
-        wait_until("the device's vote", MAX_WAIT, || votes(cluster, *node).as_ref() == Some(&wanted))
+        wait_until("the device's vote", MAX_WAIT, || cluster.look(*node).is_some_and(has_voted))
             .unwrap_or_else(|error| panic!("{error:#}: {:?}\n{}", votes(cluster, *node), cluster.describe()));
     }
 }
