@@ -95,6 +95,8 @@ pub enum ErrorCode {
     LastNode,
     /// On this node Corosync is running, but not the daemon. Details: `name`.
     DaemonMissing,
+    /// The node was not removed, because its services have not moved with all their writes. Details: `name`.
+    NotHandedOver,
     /// The change needs the daemons of all nodes. Details: `nodes`.
     NeedsAllNodes,
     /// A node runs an older version of sfha, which does not know this setting. Details: `name`, `program`.
@@ -265,6 +267,7 @@ impl ErrorCode {
             | Self::WouldLoseQuorum
             | Self::LastNode
             | Self::DaemonMissing
+            | Self::NotHandedOver
             | Self::NodeOutdated
             | Self::MeshDown
             | Self::NodeOnline

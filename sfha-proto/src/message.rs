@@ -244,6 +244,15 @@ pub struct NameParams {
     pub name: String,
 }
 
+/// Parameters of `node.remove`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NodeRemoveParams {
+    pub name: String,
+    /// Removes a running node at once, without waiting for its services and their last writes.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub force: bool,
+}
+
 /// Parameters of `node.set-site`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SiteParams {

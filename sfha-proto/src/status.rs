@@ -501,6 +501,19 @@ impl ServiceStatus {
         matches!(copy.state, CopyState::Primary | CopyState::Following) && self.keeps_up(copy)
     }
 
+    /// Whether the service is not active, and that node has writes that no other copy has received.
+    #[must_use]
+    pub fn waits_for_writes_of(&self, node: &str) -> bool {
+        let (own, others): (Vec<_>, Vec<_>) = self.copies.iter().partition(|it| it.node == node);
+        let receives = |it: &&&CopyStatus| {
+            matches!(it.state, CopyState::Primary | CopyState::Following | CopyState::Waiting)
+                || self.is_in_sync(&it.node)
+        };
+        let received = others.iter().filter(receives).filter_map(|it| it.position).max();
+        let is_ahead = |own: &&CopyStatus| own.state == CopyState::Primary || own.position > received;
+        self.state != ServiceState::Active && self.is_in_sync(node) && own.iter().any(is_ahead)
+    }
+
     #[must_use]
     pub fn is_in_sync(&self, node: &str) -> bool {
         self.in_sync.iter().flatten().any(|other| other == node)

@@ -23,6 +23,7 @@ use crate::storage::paths::Paths;
 use crate::storage::store::Node;
 
 mod departure;
+mod hand_over;
 mod requests;
 #[cfg(test)]
 mod tests;

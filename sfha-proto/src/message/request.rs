@@ -9,9 +9,9 @@ use serde_json::value::RawValue;
 
 use super::{
     AdditionParams, AutoRemoveParams, EndpointParams, FailoverParams, ForceParams, HostsParams, InitParams,
-    JoinParams, MaintenanceParams, MtuParams, NameParams, NodeParams, PeerAddParams, QdeviceParams,
-    ResourceMaintenanceParams, RotateParams, ServiceAddParams, SiteParams, SubscribeParams, TokenParams,
-    VipAddParams, VipAnnounceParams, WitnessParams,
+    JoinParams, MaintenanceParams, MtuParams, NameParams, NodeParams, NodeRemoveParams, PeerAddParams,
+    QdeviceParams, ResourceMaintenanceParams, RotateParams, ServiceAddParams, SiteParams, SubscribeParams,
+    TokenParams, VipAddParams, VipAnnounceParams, WitnessParams,
 };
 use crate::alert::{AlertAddParams, AlertTestParams};
 use crate::carrier::VipAddViaParams;
@@ -114,8 +114,9 @@ requests! {
     JOIN "join" Join(JoinParams) -> "Joined"
     /// Responds once this node has no cluster. `force`: without the other nodes' consent.
     LEAVE "leave" Leave(ForceParams) -> "{}"
-    /// Responds once every member has written it and Corosync has the new list.
-    NODE_REMOVE "node.remove" NodeRemove(NameParams) -> "{}"
+    /// A running node first hands its services over. Responds once every member has written the removal and Corosync
+    /// has the new list.
+    NODE_REMOVE "node.remove" NodeRemove(NodeRemoveParams) -> "{}"
     NODE_SET_SITE "node.set-site" NodeSetSite(SiteParams) -> "{}"
     /// Makes a node a witness, or a full node again.
     NODE_SET_WITNESS "node.set-witness" NodeSetWitness(WitnessParams) -> "{}"

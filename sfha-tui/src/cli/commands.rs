@@ -185,7 +185,7 @@ async fn run_task(global: &Global, task: Option<Task>) -> Result<(), Problem> {
         Task::Node(NodeTask::Set { node, site, no_site, witness }) => {
             members::set_node(global, node, (no_site || site.is_some()).then_some(site), witness).await
         }
-        Task::Node(NodeTask::Remove { node }) => members::remove_node(global, node).await,
+        Task::Node(NodeTask::Remove { node, force }) => members::remove_node(global, node, force).await,
         Task::Alert(task) => Box::pin(alerts::run(global, task)).await,
         Task::Drill { names, dry_run } => Box::pin(drill::run(global, names, dry_run)).await,
         Task::Protect(args) => Box::pin(protect::run(global, args)).await,

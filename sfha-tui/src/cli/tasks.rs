@@ -358,6 +358,8 @@ pub enum NodeTask {
     Remove {
         #[arg(value_name = t!("value-node"), help = t!("arg-node-remove"))]
         node: String,
+        #[arg(long, help = t!("arg-node-remove-force"))]
+        force: bool,
     },
 }
 

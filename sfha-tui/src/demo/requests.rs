@@ -109,7 +109,8 @@ impl World {
                 Command::SetMaintained { name: params.name, on: params.on }
             }
             Asked::MeshAddPeer(params) => add_peer(decode(params)?)?,
-            Asked::MeshRemovePeer(params) | Asked::NodeRemove(params) => {
+            Asked::NodeRemove(params) => Command::RemoveNode { node: self.node(&decode(params)?.name)? },
+            Asked::MeshRemovePeer(params) => {
                 let name = decode(params)?.name;
                 match self.state().node_id(&name) {
                     Some(node) => Command::RemoveNode { node },

@@ -1,24 +1,19 @@
 //! Takes this node out of its cluster, and says what a cluster loses with a node.
 
-use std::time::Duration;
-
 use serde_json::Value;
 use sfha_core::config::replicas::MIN_NODES;
 use sfha_core::config::volume;
 use sfha_proto::message::{ForceParams, method};
 use sfha_proto::status::ClusterStatus;
 
-use super::Session;
+use super::{MOVE_TIMEOUT, Session};
 use crate::model::units;
 use crate::text::problem::Problem;
 use crate::text::t;
 use crate::text::words::{Sentence, Tone};
 
-/// Time limit of leaving, the hand-over of the node's resources included.
-const LEAVE_TIMEOUT: Duration = Duration::from_secs(90);
-
 pub async fn run(session: &Session, force: bool) -> Result<Vec<Sentence>, Problem> {
-    let _: Value = session.call(method::LEAVE, &ForceParams { force }, LEAVE_TIMEOUT).await?;
+    let _: Value = session.call(method::LEAVE, &ForceParams { force }, MOVE_TIMEOUT).await?;
     let mut lines = vec![(Tone::Plain, t!("done-left"))];
     let mut files = std::fs::read_dir(volume::HOME).into_iter().flatten().flatten();
     let has_volume =

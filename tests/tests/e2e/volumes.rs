@@ -424,6 +424,69 @@ fn on_a_narrow_line_a_first_copy_resumes_and_an_older_copy_takes_over_up_to_the_
 }
 
 #[test]
+fn a_holder_is_only_removed_once_the_others_have_its_last_writes() {
+    let cluster = prepared(LabOptions::unique("volume-removal").with_volatile_disks().with_lines());
+    // Its stop takes longer than a removed node would grant.
+    let slow_stop = r#"echo 'ExecStop=/bin/sh -c "sleep $$(cat /run/delay || echo 0); echo %H >>/etc/app.conf"' \
+        >>/etc/systemd/system/app.service; systemctl daemon-reload"#;
+    ALL.iter().for_each(|node| drop(cluster.node(*node).sh(slow_stop).unwrap()));
+    cluster.node(0).sh(ADD).unwrap();
+    let upload = |node, name: &str| {
+        let narrow = Line { up: "kbit=10000,queue=50ms".parse().unwrap(), ..Line::default() };
+        cluster.lab().set_line(node, narrow).unwrap();
+        in_folder(cluster.node(node), &format!("head -c 12M /dev/urandom >{name}; sync -f .; cksum {name}"))
+    };
+    let run = |node, command: &str| {
+        cluster.node(node).exec_within(4 * MAX_WAIT, &["sh", "-c", command]).unwrap().ok().unwrap()
+    };
+    // The status lists the nodes in the order in which they have joined.
+    let mut members = ALL.to_vec();
+    let mut rejoin = |node, via| {
+        cluster.lab().set_line(node, Line::default()).unwrap();
+        wait_until("its end", MAX_WAIT, || cluster.node(node).sh("test ! -e /etc/sfha/config.yml").is_ok())
+            .unwrap();
+        cluster.join(node, &cluster.token(via).unwrap().token).unwrap();
+        members.sort_by_key(|it| *it == node);
+        wait_in_sync(&cluster, &members).unwrap()
+    };
+    wait_in_sync(&cluster, ALL).unwrap();
+
+    // Nothing moves during a maintenance.
+    run(1, "sfha maintenance on");
+    assert!(refusal(cluster.node(1), "sfha --json node remove node1 --yes").contains("not-handed-over"));
+    assert!(cluster.status(1).unwrap().nodes.iter().all(|it| !it.standby));
+    run(1, "sfha maintenance off");
+
+    let sum = upload(0, "before-removal");
+    run(0, "echo 8 >/run/delay");
+    run(1, "sfha node remove node1 --yes");
+    run(0, "rm /run/delay");
+    let holder = rejoin(0, 1);
+    assert_eq!(in_folder(cluster.node(holder), "cksum before-removal"), sum);
+    assert_eq!(run(holder, "grep -c node1 /etc/app.conf").trim(), "2", "the service has stopped by itself");
+
+    let sum = upload(holder, "before-leave");
+    run(holder, "sfha leave --yes");
+    let holder = rejoin(holder, (holder + 1) % 3);
+    assert_eq!(in_folder(cluster.node(holder), "cksum before-leave"), sum);
+
+    // A node may be powered off once `standby` has ended.
+    let sum = upload(holder, "before-standby");
+    run(holder, "sfha standby");
+    cluster.node(holder).cut().unwrap();
+    let rest = Vec::from_iter(members.iter().copied().filter(|it| *it != holder));
+    let next = wait_in_sync(&cluster, &rest).unwrap();
+    assert_eq!(in_folder(cluster.node(next), "cksum before-standby"), sum);
+    cluster.lab().set_line(holder, Line::default()).unwrap();
+    cluster.boot_after_power_cut(holder).unwrap();
+
+    // A stolen node cannot delay its removal.
+    wait_in_sync(&cluster, &members).unwrap();
+    run(holder, &format!("sfha maintenance on; sfha node remove node{} --force --yes", next + 1));
+    assert_eq!(cluster.status(holder).unwrap().nodes.len(), 2);
+}
+
+#[test]
 fn a_folder_is_added_later_and_a_lost_mount_or_another_owner_is_noticed() {
     let cluster = replicated("volume-later");
     let first = cluster.node(0);

@@ -3,11 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use sfha_core::Command;
 use sfha_proto::{ErrorCode, Failure};
-use tokio::time::Instant;
 use tracing::{error, info, warn};
 
+use super::hand_over::{end_standby, hand_over};
 use super::{Daemon, Mode, RETRY_INTERVAL};
 use crate::background::members;
 use crate::error::{describe, internal};
@@ -19,11 +18,8 @@ use crate::mesh::take_down;
 use crate::storage::files;
 use crate::storage::leaving::{Marker, Stage};
 
-/// Longest time for `leave`: hand-over, removal and clean-up.
+/// Longest time for the clean-up after `leave`.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(40);
-
-/// How long a leaving node retries its standby while the members are busy.
-const STANDBY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long a leaving node waits for other nodes to take over its VIPs.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(10);
@@ -129,12 +125,8 @@ impl Daemon {
         }
         // Restore the state before the request.
         files::remove(&self.paths.leaving())?;
-        if !marker.was_standby
-            && let Err(failure) =
-                runtime.core.propose(Command::SetStandby { node: runtime.node.me, standby: false }).await
-            && failure.code != ErrorCode::AlreadySo
-        {
-            warn!(%failure, "this node stays on standby");
+        if !marker.was_standby {
+            end_standby(runtime, runtime.node.me).await;
         }
         Err(failure)
     }
@@ -222,10 +214,7 @@ fn is_temporary(code: ErrorCode) -> bool {
 
 async fn hand_over_and_go(runtime: &Runtime) -> Result<(), Failure> {
     let me = runtime.node.me;
-    let until = Instant::now() + STANDBY_TIMEOUT;
-    members::propose(&runtime.core, Command::SetStandby { node: me, standby: true }, until)
-        .await
-        .or_else(|failure| if failure.code == ErrorCode::AlreadySo { Ok(()) } else { Err(failure) })?;
+    hand_over(runtime, me).await?;
     let name = runtime.core.state().node_name(me);
     let mut status = runtime.core.watch_status();
     let handed_over = status.wait_for(|status| {

@@ -13,7 +13,7 @@ use sfha_proto::mesh::Joined;
 use sfha_proto::message::{InitParams, Initialised, JoinParams, Params, Request};
 use sfha_proto::{ErrorCode, Failure};
 
-use super::{Daemon, Mode};
+use super::{Daemon, Mode, hand_over};
 use crate::background::members;
 use crate::control::{
     carrier_requests as carrier, cluster_requests as cluster, device_requests as device,
@@ -49,16 +49,16 @@ impl Daemon {
                 answer(cluster::rotate_keys(&*self.running().await?, params, &progress).await)
             }
             Request::NodeRemove(params) => {
-                let runtime = self.running().await?;
-                let node = cluster::find_node(&runtime, &decode(params)?.name)?;
-                answer(self.remove(runtime, node).await)
+                let (runtime, params) = (self.running().await?, decode(params)?);
+                let node = cluster::find_node(&runtime, &params.name)?;
+                answer(self.remove(runtime, node, params.force).await)
             }
             Request::NodeSetSite(params) => self.propose(params, cluster::set_site).await,
             Request::NodeSetWitness(params) => self.on_cluster(params, cluster::set_witness).await,
             Request::MeshRemovePeer(params) => {
                 let runtime = self.running().await?;
                 match members::remove_peer(&runtime.core, decode(params)?.name).await? {
-                    Some(node) => answer(self.remove(runtime, node).await),
+                    Some(node) => answer(self.remove(runtime, node, false).await),
                     None => answer(Ok(())),
                 }
             }
@@ -237,9 +237,12 @@ impl Daemon {
     }
 
     /// Removes a node from the cluster; this node leaves.
-    async fn remove(&self, runtime: Arc<Runtime>, node: NodeId) -> Result<(), Failure> {
-        if node != runtime.node.me {
+    async fn remove(&self, runtime: Arc<Runtime>, node: NodeId, force: bool) -> Result<(), Failure> {
+        if force {
             return members::remove(&runtime.core, node).await;
+        }
+        if node != runtime.node.me {
+            return hand_over::remove(&runtime, node).await;
         }
         if runtime.core.state().nodes.len() == 1 {
             let name = runtime.node.config.node.name.clone();

@@ -6,11 +6,11 @@ use serde::Serialize;
 use serde_json::Value;
 use sfha_proto::ErrorCode;
 use sfha_proto::documents;
-use sfha_proto::message::{NameParams, SiteParams, WitnessParams, method};
+use sfha_proto::message::{NodeRemoveParams, SiteParams, WitnessParams, method};
 
-use super::{CHANGE_TIMEOUT, ask, call, change, note, session, show, show_done};
+use super::{CHANGE_TIMEOUT, ask, call, note, session, show, show_done};
 use crate::cli::Global;
-use crate::jobs::leave;
+use crate::jobs::{MOVE_TIMEOUT, leave};
 use crate::text::problem::Problem;
 use crate::text::words::{self, Tone};
 use crate::text::{paint, t};
@@ -18,6 +18,8 @@ use crate::text::{paint, t};
 /// Quorum may be gone for a moment while the next node joins.
 const RETRIES: u32 = 20;
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
+
+const EXPLANATION_DELAY: Duration = Duration::from_secs(10);
 
 /// Changes the site of a node, and whether it is a witness. A setting that is `None` stays as it is.
 pub async fn set_node(
@@ -80,11 +82,34 @@ async fn set(global: &Global, method: &'static str, params: &impl Serialize) -> 
     }
 }
 
-pub async fn remove_node(global: &Global, name: String) -> Result<(), Problem> {
+pub async fn remove_node(global: &Global, name: String, force: bool) -> Result<(), Problem> {
     warn_of_fewer_nodes(global).await;
     ask::destructive(global, &t!("ask-node-remove", node = name.as_str()))?;
     let done = format!("{}\n{}", t!("done-node-removed", node = name.as_str()), t!("node-removed-secrets"));
-    change(global, method::NODE_REMOVE, &NameParams { name }, done).await
+    remove(global, method::NODE_REMOVE, &NodeRemoveParams { name, force }, done).await
+}
+
+/// Sends a request that may remove a node, and waits while that node hands its services over.
+pub async fn remove(
+    global: &Global,
+    method: &'static str,
+    params: &impl Serialize,
+    done: String,
+) -> Result<(), Problem> {
+    let _: Value = explained(global, call(global, method, params, MOVE_TIMEOUT)).await?;
+    show(global, &documents::done(), |_, _| format!("{done}\n"))
+}
+
+/// Says what a removal waits for, if it takes longer than that of a node without services.
+async fn explained<T>(global: &Global, removal: impl Future<Output = T>) -> T {
+    let mut removal = std::pin::pin!(removal);
+    if let Ok(outcome) = tokio::time::timeout(EXPLANATION_DELAY, &mut removal).await {
+        return outcome;
+    }
+    if !global.json {
+        paint::err(&t!("handing-over"));
+    }
+    removal.await
 }
 
 async fn warn_of_fewer_nodes(global: &Global) {
@@ -98,7 +123,7 @@ async fn warn_of_fewer_nodes(global: &Global) {
 pub async fn leave(global: &Global, force: bool) -> Result<(), Problem> {
     warn_of_fewer_nodes(global).await;
     ask::destructive(global, &if force { t!("ask-leave-force") } else { t!("ask-leave") })?;
-    let mut lines = leave::run(&session(global), force).await?;
+    let mut lines = explained(global, leave::run(&session(global), force)).await?;
     // Scripts get the warnings, too, on the error output.
     lines.extract_if(.., |(tone, _)| *tone == Tone::Warn).for_each(note);
     show_done(global, &lines)

@@ -52,7 +52,7 @@ pub async fn run(global: &Global, task: MeshTask) -> Result<(), Problem> {
         MeshTask::RemovePeer { name } => {
             ask::destructive(global, &t!("ask-peer-remove", name = name.as_str()))?;
             let done = t!("done-peer-removed", name = name.as_str());
-            change(global, method::MESH_REMOVE_PEER, &NameParams { name }, done).await
+            super::members::remove(global, method::MESH_REMOVE_PEER, &NameParams { name }, done).await
         }
         MeshTask::AutoRemove { after: after_s } => {
             let done = match after_s {

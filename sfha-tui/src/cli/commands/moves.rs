@@ -25,6 +25,7 @@ use crate::text::{t, words};
 const STATUS_INTERVAL: Duration = Duration::from_millis(200);
 /// As often as the primary measures the lag of its copies.
 const CATCH_UP_INTERVAL: Duration = Duration::from_secs(2);
+const CATCH_UP_NOTE_DELAY: Duration = Duration::from_secs(10);
 
 pub async fn failover(global: &Global, params: FailoverParams) -> Result<(), Problem> {
     // A daemon of that version ignores `from`, and would move the resources of all nodes.
@@ -69,7 +70,7 @@ pub async fn failover(global: &Global, params: FailoverParams) -> Result<(), Pro
 
 /// While the copy of a volume receives a large upload, the application keeps running where it is.
 async fn move_when_caught_up(global: &Global, params: &FailoverParams) -> Result<FailoverDone, Problem> {
-    let begun = Instant::now();
+    let (begun, mut is_explained) = (Instant::now(), global.json);
     loop {
         let problem = match call(global, method::FAILOVER, params, MOVE_TIMEOUT).await {
             Err(problem) if problem.is(ErrorCode::NotInSync) && !problem.details.contains_key("what") => {
@@ -88,6 +89,9 @@ async fn move_when_caught_up(global: &Global, params: &FailoverParams) -> Result
             || !copies::find(&session(global), name).await.is_ok_and(|it| it.copies.iter().any(is_coming))
         {
             return Err(problem);
+        }
+        if begun.elapsed() > CATCH_UP_NOTE_DELAY && !std::mem::replace(&mut is_explained, true) {
+            paint::err(&t!("move-waits-for-copy", name = name));
         }
         tokio::time::sleep(CATCH_UP_INTERVAL).await;
     }
@@ -234,12 +238,24 @@ async fn emptied(global: &Global, node: Option<&str>) -> String {
             return t!("done-standby", node = node);
         }
         let left = held(&status, node);
+        let unsent = Vec::from_iter(
+            status
+                .services
+                .iter()
+                .filter(|it| it.holder.as_deref() != Some(node) && it.waits_for_writes_of(node)),
+        );
+        // A volume goes on sending after its service has stopped. A database that has stopped sends nothing more.
         let is_settled = status.phase == Phase::Operational
+            && unsent.iter().all(|it| it.folders.is_empty() || status.is_maintained(&it.name))
             && left.iter().all(|(name, problem)| {
                 status.is_maintained(name) || *problem == Some(&ResourceProblem::StopFailed)
             });
         if is_settled || started.elapsed() > MOVE_TIMEOUT {
             let names = left.iter().map(|(name, _)| *name).collect::<Vec<_>>().join(", ");
+            if left.is_empty() && !unsent.is_empty() {
+                let names = Vec::from_iter(unsent.iter().map(|it| it.name.as_str())).join(", ");
+                return t!("done-standby-unsent", node = node, names = names);
+            }
             return match (left.is_empty(), left.iter().all(|(name, _)| status.is_maintained(name))) {
                 (true, _) => t!("done-standby-empty", node = node),
                 (false, true) => t!("done-standby-maintenance", node = node, names = names),

@@ -1,0 +1,129 @@
+//! A running node gives its services to the others before it is removed. A removed node kills what still runs after a
+//! few seconds, and sends no more writes to the other copies.
+
+use std::time::Duration;
+
+use sfha_core::{ClusterState, Command, NodeId};
+use sfha_proto::status::{ClusterStatus, Phase, ResourceProblem, ServiceStatus};
+use sfha_proto::{ErrorCode, Failure};
+use tokio::time::Instant;
+use tracing::warn;
+
+use crate::background::members;
+use crate::lifecycle::runtime::Runtime;
+
+/// How long the standby is retried while the members are busy.
+const STANDBY_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// How long the services may take to stop and to send their last writes.
+const SERVICES_TIMEOUT: Duration = Duration::from_secs(540);
+
+const STATUS_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Removes another node. If the removal fails, the node keeps the mode that it had.
+pub(super) async fn remove(runtime: &Runtime, node: NodeId) -> Result<(), Failure> {
+    let state = runtime.core.state();
+    let was_standby = is_standby(&state, node);
+    let removal = async {
+        if has_services(runtime, node).await? {
+            hand_over(runtime, node).await?;
+        }
+        members::remove(&runtime.core, node).await
+    };
+    let outcome = removal.await;
+    if outcome.is_err() && !was_standby {
+        end_standby(runtime, node).await;
+    }
+    outcome
+}
+
+/// Whether the node runs, and has something to hand over. The status only tells that once the members agree.
+async fn has_services(runtime: &Runtime, node: NodeId) -> Result<bool, Failure> {
+    let mut status = runtime.core.watch_status();
+    let agreed = status.wait_for(|it| it.phase != Phase::Synchronising);
+    let Ok(Ok(status)) = tokio::time::timeout(STANDBY_TIMEOUT, agreed).await else {
+        return Err(ErrorCode::Synchronising.into());
+    };
+    Ok(has_daemon(&status, node) && !waited_for(&runtime.core.state(), &status, node).is_empty())
+}
+
+/// Puts the node in standby, and waits until no service depends on it.
+pub(super) async fn hand_over(runtime: &Runtime, node: NodeId) -> Result<(), Failure> {
+    // Nothing is stopped for a removal that the state would refuse.
+    match ClusterState::clone(&runtime.core.state()).apply(&Command::RemoveNode { node }) {
+        Err(failure) if failure.code != ErrorCode::Synchronising => return Err(failure),
+        _ => {}
+    }
+    let begun = Instant::now();
+    members::propose(&runtime.core, Command::SetStandby { node, standby: true }, begun + STANDBY_TIMEOUT)
+        .await
+        .or_else(|failure| if failure.code == ErrorCode::AlreadySo { Ok(()) } else { Err(failure) })?;
+    loop {
+        let (state, status) = (runtime.core.state(), runtime.core.watch_status().borrow().clone());
+        if runtime.has_ended() {
+            return Err(ErrorCode::NoDaemon.into());
+        }
+        if is_handed_over(&state, &status, node, begun.elapsed())? {
+            return Ok(());
+        }
+        tokio::time::sleep(STATUS_INTERVAL).await;
+    }
+}
+
+/// Returns the node to service after a removal has failed.
+pub(super) async fn end_standby(runtime: &Runtime, node: NodeId) {
+    if is_standby(&runtime.core.state(), node)
+        && let Err(failure) = runtime.core.propose(Command::SetStandby { node, standby: false }).await
+        && failure.code != ErrorCode::AlreadySo
+    {
+        warn!(%failure, node, "the node stays in standby");
+    }
+}
+
+/// Whether the node may be removed now. Fails if waiting longer is of no use, or if an operator has ended the standby.
+fn is_handed_over(
+    state: &ClusterState,
+    status: &ClusterStatus,
+    node: NodeId,
+    waited: Duration,
+) -> Result<bool, Failure> {
+    let is_late = waited > SERVICES_TIMEOUT;
+    match status.phase {
+        Phase::Operational => {}
+        Phase::Synchronising if is_late => return Err(ErrorCode::Synchronising.into()),
+        Phase::Synchronising => return Ok(false),
+        _ => return Err(ErrorCode::NoQuorum.into()),
+    }
+    let services = waited_for(state, status, node);
+    let is_stuck = |it: &&ServiceStatus| {
+        status.is_maintained(&it.name) || it.problem == Some(ResourceProblem::StopFailed)
+    };
+    // The status does not show how far the copy of an absent node is.
+    let is_interrupted = !is_standby(state, node) || !has_daemon(status, node);
+    if is_interrupted || services.iter().any(is_stuck) || (is_late && !services.is_empty()) {
+        return Err(Failure::new(ErrorCode::NotHandedOver).with("name", state.node_name(node)));
+    }
+    Ok(services.is_empty())
+}
+
+/// The services that run on the node, or whose last writes may be there alone. A service in maintenance does not move,
+/// so it only counts if it is replicated.
+fn waited_for<'a>(state: &ClusterState, status: &'a ClusterStatus, node: NodeId) -> Vec<&'a ServiceStatus> {
+    let name = state.node_name(node);
+    let depends = |it: &&ServiceStatus| {
+        // Only the promotion of its successor shows that the copies have been compared.
+        let awaits_promotion = (it.holder.is_some() || it.target.is_some())
+            && state.copies.get(&it.name).is_some_and(|record| record.primary == node);
+        it.holder.as_ref() == Some(&name) || awaits_promotion || it.waits_for_writes_of(&name)
+    };
+    let counts = |it: &&ServiceStatus| it.in_sync.is_some() || !status.is_maintained(&it.name);
+    status.services.iter().filter(depends).filter(counts).collect()
+}
+
+fn is_standby(state: &ClusterState, node: NodeId) -> bool {
+    state.nodes.get(&node).is_some_and(|it| it.standby)
+}
+
+fn has_daemon(status: &ClusterStatus, node: NodeId) -> bool {
+    status.nodes.iter().any(|it| it.id == node && it.daemon)
+}
