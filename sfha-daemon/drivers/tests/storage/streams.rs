@@ -133,3 +133,17 @@ fn direct_writes_into_reserved_room_arrive_although_snapshots_interrupt_them() {
     assert_eq!(second.in_folder("cksum *"), before);
     assert_nothing_rejected(&second);
 }
+
+/// The test above only fails if a snapshot meets a write. This one checks the rule that prevents that failure.
+#[test]
+#[ignore = "needs root"]
+fn blocks_that_only_the_parent_shares_are_sent_again() {
+    let [first, second] = copied("head -c 1M /dev/urandom >data");
+    second.catch_up_with(&first);
+    second.received_bytes();
+    // No snapshot has both names.
+    first.in_folder("exec 3<data; rm data; cp --reflink /dev/fd/3 clone");
+    second.catch_up_with(&first);
+    let bytes = second.received_bytes();
+    assert!(bytes > 1 << 20, "{bytes}");
+}
