@@ -514,6 +514,17 @@ impl ServiceStatus {
         self.state != ServiceState::Active && self.is_in_sync(node) && own.iter().any(is_ahead)
     }
 
+    /// Whether the writes of that node can still reach another copy without an operator. No copy follows a stopped
+    /// service, and a database that has stopped sends nothing more. A volume goes on sending.
+    #[must_use]
+    pub fn can_pass_on_writes_of(&self, node: &str) -> bool {
+        use CopyState::{Following, Primary, Starting, Waiting};
+        let runs = |it: &CopyStatus| matches!(it.state, Primary | Starting | Following | Waiting);
+        let is_ahead = |it: &WaitsFor| it.code == WaitCause::CopyAhead && it.name.as_deref() == Some(node);
+        self.copies.iter().any(|it| it.node != node && runs(it))
+            && !(self.folders.is_empty() && self.waits_for.as_ref().is_some_and(is_ahead))
+    }
+
     #[must_use]
     pub fn is_in_sync(&self, node: &str) -> bool {
         self.in_sync.iter().flatten().any(|other| other == node)

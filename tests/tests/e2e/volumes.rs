@@ -457,13 +457,25 @@ fn a_holder_is_only_removed_once_the_others_have_its_last_writes() {
     assert!(cluster.status(1).unwrap().nodes.iter().all(|it| !it.standby));
     run(1, "sfha maintenance off");
 
+    // No copy follows while the files of a stopped service are edited.
+    run(0, "sfha service stop app --yes");
+    in_folder(cluster.node(0), "touch edited");
+    wait_until("the edit", MAX_WAIT, || {
+        cluster.look(1).is_some_and(|it| !it.services[0].is_in_sync("node2"))
+    })
+    .unwrap();
+    assert!(refusal(cluster.node(0), "sfha --json leave --yes").contains("not-handed-over"));
+    assert!(run(0, "sfha --lang en standby").contains("only this node has the last writes"));
+    run(0, "sfha unstandby; sfha service start app");
+    assert_eq!(wait_in_sync(&cluster, ALL).unwrap(), 0);
+
     let sum = upload(0, "before-removal");
     run(0, "echo 8 >/run/delay");
     run(1, "sfha node remove node1 --yes");
     run(0, "rm /run/delay");
     let holder = rejoin(0, 1);
     assert_eq!(in_folder(cluster.node(holder), "cksum before-removal"), sum);
-    assert_eq!(run(holder, "grep -c node1 /etc/app.conf").trim(), "2", "the service has stopped by itself");
+    assert_eq!(run(holder, "grep -c node1 /etc/app.conf").trim(), "3", "the service has stopped by itself");
 
     let sum = upload(holder, "before-leave");
     run(holder, "sfha leave --yes");

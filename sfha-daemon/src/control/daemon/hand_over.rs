@@ -49,9 +49,14 @@ async fn has_services(runtime: &Runtime, node: NodeId) -> Result<bool, Failure> 
 
 /// Puts the node in standby, and waits until no service depends on it.
 pub(super) async fn hand_over(runtime: &Runtime, node: NodeId) -> Result<(), Failure> {
-    // Nothing is stopped for a removal that the state would refuse.
-    match ClusterState::clone(&runtime.core.state()).apply(&Command::RemoveNode { node }) {
+    let look = || (runtime.core.state(), runtime.core.watch_status().borrow().clone());
+    let (state, status) = look();
+    // Nothing is stopped for a removal that is known to fail.
+    match ClusterState::clone(&state).apply(&Command::RemoveNode { node }) {
         Err(failure) if failure.code != ErrorCode::Synchronising => return Err(failure),
+        _ if status.phase == Phase::Operational && is_stuck(&state, &status, node) => {
+            return Err(not_handed_over(&state, node));
+        }
         _ => {}
     }
     let begun = Instant::now();
@@ -59,7 +64,7 @@ pub(super) async fn hand_over(runtime: &Runtime, node: NodeId) -> Result<(), Fai
         .await
         .or_else(|failure| if failure.code == ErrorCode::AlreadySo { Ok(()) } else { Err(failure) })?;
     loop {
-        let (state, status) = (runtime.core.state(), runtime.core.watch_status().borrow().clone());
+        let (state, status) = look();
         if runtime.has_ended() {
             return Err(ErrorCode::NoDaemon.into());
         }
@@ -94,16 +99,26 @@ fn is_handed_over(
         Phase::Synchronising => return Ok(false),
         _ => return Err(ErrorCode::NoQuorum.into()),
     }
-    let services = waited_for(state, status, node);
-    let is_stuck = |it: &&ServiceStatus| {
-        status.is_maintained(&it.name) || it.problem == Some(ResourceProblem::StopFailed)
-    };
+    let is_done = waited_for(state, status, node).is_empty();
     // The status does not show how far the copy of an absent node is.
     let is_interrupted = !is_standby(state, node) || !has_daemon(status, node);
-    if is_interrupted || services.iter().any(is_stuck) || (is_late && !services.is_empty()) {
-        return Err(Failure::new(ErrorCode::NotHandedOver).with("name", state.node_name(node)));
+    if is_interrupted || is_stuck(state, status, node) || (is_late && !is_done) {
+        return Err(not_handed_over(state, node));
     }
-    Ok(services.is_empty())
+    Ok(is_done)
+}
+
+/// Whether a service cannot leave the node, with all its writes, until an operator acts.
+fn is_stuck(state: &ClusterState, status: &ClusterStatus, node: NodeId) -> bool {
+    waited_for(state, status, node).iter().any(|it| {
+        status.is_maintained(&it.name)
+            || it.problem == Some(ResourceProblem::StopFailed)
+            || (it.in_sync.is_some() && !it.can_pass_on_writes_of(&state.node_name(node)))
+    })
+}
+
+fn not_handed_over(state: &ClusterState, node: NodeId) -> Failure {
+    Failure::new(ErrorCode::NotHandedOver).with("name", state.node_name(node))
 }
 
 /// The services that run on the node, or whose last writes may be there alone. A service in maintenance does not move,
@@ -126,4 +141,42 @@ fn is_standby(state: &ClusterState, node: NodeId) -> bool {
 
 fn has_daemon(status: &ClusterStatus, node: NodeId) -> bool {
     status.nodes.iter().any(|it| it.id == node && it.daemon)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn the_status_shows_who_alone_has_the_last_writes_and_whether_they_can_still_arrive() {
+        let (volume, database): (&[&str], &[&str]) = (&["/srv/app"], &[]);
+        // n1 is at position 5. Then: the copy on n2, whether n1 alone has writes, and whether they can arrive.
+        for (case, state, folders, other, position, expected) in [
+            ("a replica of an active service", "active", volume, "primary", Some(4), (false, true)),
+            ("a transfer", "stopped", volume, "waiting", Some(4), (true, true)),
+            ("a finished transfer", "stopped", volume, "waiting", Some(5), (false, true)),
+            ("edits of a stopped service", "stopped", volume, "stopped", Some(4), (true, false)),
+            ("a stopped service", "stopped", volume, "stopped", Some(5), (false, false)),
+            ("a dead second server", "stopped", volume, "unknown", None, (true, false)),
+            ("a database that is ahead", "stopped", database, "waiting", Some(4), (true, false)),
+        ] {
+            let service: ServiceStatus = serde_json::from_value(json!({
+                "name": "app", "unit": "app.service", "state": state, "failures": 0, "folders": folders,
+                "in_sync": ["n1", "n2"],
+                "waits_for": {"code": "copy-ahead", "name": "n1"},
+                "copies": [
+                    {"node": "n1", "state": "waiting", "position": 5},
+                    {"node": "n2", "state": other, "position": position},
+                ],
+            }))
+            .unwrap();
+            assert_eq!(
+                (service.waits_for_writes_of("n1"), service.can_pass_on_writes_of("n1")),
+                expected,
+                "{case}"
+            );
+        }
+    }
 }

@@ -238,15 +238,11 @@ async fn emptied(global: &Global, node: Option<&str>) -> String {
             return t!("done-standby", node = node);
         }
         let left = held(&status, node);
-        let unsent = Vec::from_iter(
-            status
-                .services
-                .iter()
-                .filter(|it| it.holder.as_deref() != Some(node) && it.waits_for_writes_of(node)),
-        );
-        // A volume goes on sending after its service has stopped. A database that has stopped sends nothing more.
+        let unsent = Vec::from_iter(status.services.iter().filter(|it| it.waits_for_writes_of(node)));
         let is_settled = status.phase == Phase::Operational
-            && unsent.iter().all(|it| it.folders.is_empty() || status.is_maintained(&it.name))
+            && unsent.iter().all(|it| {
+                it.folders.is_empty() || !it.can_pass_on_writes_of(node) || status.is_maintained(&it.name)
+            })
             && left.iter().all(|(name, problem)| {
                 status.is_maintained(name) || *problem == Some(&ResourceProblem::StopFailed)
             });
