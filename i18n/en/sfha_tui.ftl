@@ -436,7 +436,7 @@ waits-copy = { $nodes ->
         [none] no copy is known to be in sync
        *[other] it waits for { $nodes } (no other copy is in sync)
     }
-waits-copy-ahead = { $node } has newer writes and cannot take over; put it back in service
+waits-copy-ahead = { $node } has newer writes and cannot take over; wait while a volume sends them, or put that node back in service
 waits-floor = the data on { $nodes } has gone back in time, and lacks acknowledged writes
 waits-record = most nodes have to record its promotion
 waits-intact-disks = after the restore of { $nodes }, only the missing nodes know which copy is in sync
@@ -945,7 +945,7 @@ error-daemon-missing = Corosync is running on { $name }, but the sfhad daemon is
     .next = On that node: “systemctl start sfha” or “systemctl stop corosync”; then try again.
 error-not-handed-over = { $name } was not removed: its services have not moved with all their writes.
     .bare = The node was not removed: its services have not moved with all their writes.
-    .next = End any maintenance, check “sfha status” and try again. To give up the last writes: sfha node remove NODE --force
+    .next = The removal was cancelled, the node went offline, or a service cannot move, as in maintenance. Check “sfha status”, then try again. To give up the last writes: sfha node remove NODE --force
 error-mesh-down = The mesh was taken down on this node by “sfha mesh down”.
     .next = To restore it: sfha mesh up
 error-corosync-missing = Corosync is not installed ({ $program } not found).

@@ -452,7 +452,7 @@ waits-copy = { $nodes ->
         [none] aucune copie n’est connue comme à jour
        *[other] en attente de { $nodes } (aucune autre copie à jour)
     }
-waits-copy-ahead = { $node } a des écritures plus récentes et ne peut pas prendre le relais ; remettez-le en service
+waits-copy-ahead = { $node } a des écritures plus récentes et ne peut pas prendre le relais ; attendez qu’un volume les ait envoyées, ou remettez ce nœud en service
 waits-floor = les données de { $nodes } sont revenues à un état antérieur : il leur manque des écritures confirmées
 waits-record = la majorité des nœuds doit enregistrer sa promotion
 waits-intact-disks = après la restauration de { $nodes }, seuls les nœuds absents savent quelle copie est à jour
@@ -961,7 +961,7 @@ error-daemon-missing = Corosync tourne sur { $name }, mais pas le démon sfhad 
     .next = Sur ce nœud : « systemctl start sfha » ou « systemctl stop corosync » ; puis réessayez.
 error-not-handed-over = { $name } n’a pas été retiré : ses services n’ont pas basculé avec toutes leurs écritures.
     .bare = Le nœud n’a pas été retiré : ses services n’ont pas basculé avec toutes leurs écritures.
-    .next = Terminez toute maintenance, consultez « sfha status », puis réessayez. Pour renoncer aux dernières écritures : sfha node remove NŒUD --force
+    .next = Le retrait a été annulé, le nœud est passé hors ligne, ou un service ne peut pas basculer, par exemple en maintenance. Consultez « sfha status », puis réessayez. Pour renoncer aux dernières écritures : sfha node remove NŒUD --force
 error-mesh-down = Le maillage de ce nœud a été coupé par « sfha mesh down ».
     .next = Pour le rétablir : sfha mesh up
 error-corosync-missing = Corosync n’est pas installé ({ $program } est introuvable).

@@ -443,8 +443,10 @@ fn a_holder_is_only_removed_once_the_others_have_its_last_writes() {
     let mut members = ALL.to_vec();
     let mut rejoin = |node, via| {
         cluster.lab().set_line(node, Line::default()).unwrap();
-        wait_until("its end", MAX_WAIT, || cluster.node(node).sh("test ! -e /etc/sfha/config.yml").is_ok())
-            .unwrap();
+        wait_until("its end", 2 * MAX_WAIT, || {
+            cluster.node(node).sh("test ! -e /etc/sfha/config.yml").is_ok()
+        })
+        .unwrap();
         cluster.join(node, &cluster.token(via).unwrap().token).unwrap();
         members.sort_by_key(|it| *it == node);
         wait_in_sync(&cluster, &members).unwrap()
@@ -481,6 +483,14 @@ fn a_holder_is_only_removed_once_the_others_have_its_last_writes() {
     run(holder, "sfha leave --yes");
     let holder = rejoin(holder, (holder + 1) % 3);
     assert_eq!(in_folder(cluster.node(holder), "cksum before-leave"), sum);
+
+    let sum = upload(holder, "before-restart");
+    // The daemon goes on with a leave after a restart.
+    let stopped = "until ! systemctl -q is-active app; do sleep 0.1; done";
+    let said = run(holder, &format!("sfha --json leave --yes & {stopped}; systemctl restart sfha; wait"));
+    assert!(!said.contains("no-quorum"), "{said}");
+    let holder = rejoin(holder, (holder + 1) % 3);
+    assert_eq!(in_folder(cluster.node(holder), "cksum before-restart"), sum);
 
     // A node may be powered off once `standby` has ended.
     let sum = upload(holder, "before-standby");

@@ -123,6 +123,10 @@ impl Daemon {
         if !runtime.core.state().nodes.contains_key(&runtime.node.me) {
             return Ok(());
         }
+        if failure.code == ErrorCode::NoDaemon {
+            // The daemon is stopping. Its next start finds the marker.
+            return Err(failure);
+        }
         // Restore the state before the request.
         files::remove(&self.paths.leaving())?;
         if !marker.was_standby {

@@ -97,7 +97,8 @@ fn is_handed_over(
         Phase::Operational => {}
         Phase::Synchronising if is_late => return Err(ErrorCode::Synchronising.into()),
         Phase::Synchronising => return Ok(false),
-        _ => return Err(ErrorCode::NoQuorum.into()),
+        Phase::Leaving | Phase::Unconfigured => return Err(ErrorCode::NoDaemon.into()),
+        Phase::Inquorate | Phase::Disconnected => return Err(ErrorCode::NoQuorum.into()),
     }
     let is_done = waited_for(state, status, node).is_empty();
     // The status does not show how far the copy of an absent node is.
@@ -126,8 +127,9 @@ fn not_handed_over(state: &ClusterState, node: NodeId) -> Failure {
 fn waited_for<'a>(state: &ClusterState, status: &'a ClusterStatus, node: NodeId) -> Vec<&'a ServiceStatus> {
     let name = state.node_name(node);
     let depends = |it: &&ServiceStatus| {
+        let is_unread = it.copies.iter().any(|copy| copy.node == name && copy.position.is_none());
         // Only the promotion of its successor shows that the copies have been compared.
-        let awaits_promotion = (it.holder.is_some() || it.target.is_some())
+        let awaits_promotion = (it.holder.is_some() || it.target.is_some() || is_unread)
             && state.copies.get(&it.name).is_some_and(|record| record.primary == node);
         it.holder.as_ref() == Some(&name) || awaits_promotion || it.waits_for_writes_of(&name)
     };
