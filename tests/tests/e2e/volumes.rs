@@ -462,11 +462,9 @@ fn a_holder_is_only_removed_once_the_others_have_its_last_writes() {
     // No copy follows while the files of a stopped service are edited.
     run(0, "sfha service stop app --yes");
     in_folder(cluster.node(0), "touch edited");
-    wait_until("the edit", MAX_WAIT, || {
-        cluster.look(1).is_some_and(|it| !it.services[0].is_in_sync("node2"))
-    })
-    .unwrap();
     assert!(refusal(cluster.node(0), "sfha --json leave --yes").contains("not-handed-over"));
+    let stopped = wait_copy(&cluster, 1, "a stopped copy", |it| it.state == CopyState::Stopped);
+    wait_copy(&cluster, 0, "the edit", |it| it.position > stopped.position);
     assert!(run(0, "sfha --lang en standby").contains("only this node has the last writes"));
     run(0, "sfha unstandby; sfha service start app");
     assert_eq!(wait_in_sync(&cluster, ALL).unwrap(), 0);

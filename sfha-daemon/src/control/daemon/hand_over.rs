@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use sfha_core::{ClusterState, Command, NodeId};
+use sfha_proto::replication::{CopyState, CopyStatus};
 use sfha_proto::status::{ClusterStatus, Phase, ResourceProblem, ServiceStatus};
 use sfha_proto::{ErrorCode, Failure};
 use tokio::time::Instant;
@@ -127,10 +128,15 @@ fn not_handed_over(state: &ClusterState, node: NodeId) -> Failure {
 fn waited_for<'a>(state: &ClusterState, status: &'a ClusterStatus, node: NodeId) -> Vec<&'a ServiceStatus> {
     let name = state.node_name(node);
     let depends = |it: &&ServiceStatus| {
-        let is_unread = it.copies.iter().any(|copy| copy.node == name && copy.position.is_none());
+        // The files of a stopped service can be edited, and only the next snapshot shows that.
+        let may_have_more = |copy: &CopyStatus| {
+            copy.node == name
+                && (copy.position.is_none() || (copy.volume.is_some() && copy.state == CopyState::Stopped))
+        };
         // Only the promotion of its successor shows that the copies have been compared.
-        let awaits_promotion = (it.holder.is_some() || it.target.is_some() || is_unread)
-            && state.copies.get(&it.name).is_some_and(|record| record.primary == node);
+        let awaits_promotion =
+            (it.holder.is_some() || it.target.is_some() || it.copies.iter().any(may_have_more))
+                && state.copies.get(&it.name).is_some_and(|record| record.primary == node);
         it.holder.as_ref() == Some(&name) || awaits_promotion || it.waits_for_writes_of(&name)
     };
     let counts = |it: &&ServiceStatus| it.in_sync.is_some() || !status.is_maintained(&it.name);
