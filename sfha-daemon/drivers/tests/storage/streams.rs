@@ -142,7 +142,7 @@ fn blocks_that_only_the_parent_shares_are_sent_again() {
     second.catch_up_with(&first);
     second.received_bytes();
     // No snapshot has both names.
-    first.in_folder("exec 3<data; rm data; cp --reflink /dev/fd/3 clone");
+    first.in_folder("exec 3<data; rm data; cp --reflink /proc/self/fd/3 clone");
     second.catch_up_with(&first);
     let bytes = second.received_bytes();
     assert!(bytes > 1 << 20, "{bytes}");
