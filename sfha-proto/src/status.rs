@@ -11,14 +11,17 @@ use crate::fencing::FencingSummary;
 use crate::mesh::{LinkStatus, MeshStatus};
 use crate::operation::OperationStatus;
 use crate::readiness::NotReady;
-use crate::replication::{CopyState, CopyStatus};
 use crate::safety::Safety;
 
 mod codes;
+mod service;
 
 pub use codes::{
     CheckError, CheckKind, DeviceProblem, DiskFault, LackCode, LongerWait, ResourceProblem, ServiceState,
     StandbyUnitState, WaitCause,
+};
+pub use service::{
+    ContainerProblem, Process, ProjectFailure, Remains, RemainsReason, ServiceStatus, StandbyUnitStatus,
 };
 
 /// The cluster as seen by one node.
@@ -353,228 +356,6 @@ pub enum VipState {
     Conflict,
     /// Unknown to this node.
     Unknown,
-}
-
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct ServiceStatus {
-    pub name: String,
-    /// Systemd unit.
-    pub unit: String,
-    pub state: ServiceState,
-    /// The node that runs it.
-    pub holder: Option<String>,
-    /// Result of its health check; `null` if there is none yet.
-    pub healthy: Option<bool>,
-    /// Number of recent failures.
-    pub failures: u32,
-    /// The node on which it should run, while it does not.
-    #[serde(default)]
-    pub target: Option<String>,
-    /// The problem that prevents it from running.
-    #[serde(default)]
-    pub problem: Option<ResourceProblem>,
-    /// Nodes on which its unit was started by something other than sfha.
-    #[serde(default)]
-    pub elsewhere: Vec<String>,
-    /// What a failed stop has left, by node.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub remains: BTreeMap<String, Remains>,
-    /// An operator has stopped it.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub stopped: bool,
-    /// It has failed, and `target` is trying again.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub retrying: bool,
-    /// Why it has failed, in the words of its OCF agent or of Docker, by node.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub exit_reasons: BTreeMap<String, String>,
-    /// The containers of its Compose project that are in trouble, by their service in the project.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub container_problems: BTreeMap<String, ContainerProblem>,
-    /// Present if the service's Compose project shares a folder, a network or a container with another service, and no
-    /// setting keeps the two on the same node.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub missing_tie: Option<crate::readiness::MissingTie>,
-    /// Nodes that do not have its unit, or have it masked. It never runs there.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub without_unit: Vec<String>,
-    /// The nodes that could run it now; empty without quorum.
-    #[serde(default)]
-    #[schemars(extend("since" = crate::compat::V0_3))]
-    pub ready_on: Vec<String>,
-    /// The other nodes, each with its reason; empty without quorum.
-    #[serde(default)]
-    #[schemars(extend("since" = crate::compat::V0_3))]
-    pub not_ready: Vec<NotReady>,
-    /// Preferred nodes, best first.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub prefer: Vec<String>,
-    /// The only nodes that may have it; all if empty.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub only: Vec<String>,
-    /// It is in a maintenance of its own, or is a service that such a resource needs.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub maintenance: bool,
-    /// It has no node because these resources, from which it is kept apart, have all that it could use.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub apart_from: Vec<String>,
-    /// The unit that runs on the other nodes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub standby_unit: Option<String>,
-    /// The standby unit, by node: where it runs, has failed or cannot be stopped.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub standby: BTreeMap<String, StandbyUnitStatus>,
-    /// Nodes that get it last, because they were away or their standby unit failed.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub behind: Vec<String>,
-    /// Only of a replicated service: the nodes that have every acknowledged write, the primary included. Beside an
-    /// active primary, only those that could take over now.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub in_sync: Option<Vec<String>>,
-    /// The copies of a replicated service.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub copies: Vec<CopyStatus>,
-    /// The folders that its volume replicates.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub folders: Vec<String>,
-    /// When the service last ran well with its current version on each node (RFC 3339), by node name. A node is left
-    /// out if it is offline or has no such run. While the service keeps running, the time is updated once an hour.
-    #[serde(default)]
-    pub proven_on: BTreeMap<String, String>,
-    /// What it waits for before it starts.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub waits_for: Option<WaitsFor>,
-    /// Until when, as Unix time in milliseconds; absent if that does not depend on time.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub waits_until: Option<i64>,
-}
-
-crate::code::codes! {
-    /// What sfha itself puts into the reason why a Compose project has failed. A reason has parts, separated by `: `.
-    /// These codes are English phrases, because scripts and older consoles show them as they are.
-    ProjectFailure {
-        NoDocker = "Docker does not answer",
-        NoCompose = "cannot run Compose",
-        Unreadable = "Compose is missing or cannot read the project; in its folder, run",
-        TimedOut = "timed out",
-        OldControlGroups = "Compose projects need version 2 of the control groups",
-        NameTaken = "another project has the same name",
-        NothingRuns = "no container of the project runs",
-        Escaped = "runs outside of its slice, where sfha could not end it",
-        Replaced = "replaced without sfha",
-        Removed = "removed",
-        DataElsewhere = "this folder is not replicated, and its files are on",
-        NoSymlink = "this path has to be a symbolic link to",
-        NotMounted = "Docker's volume does not have the replicated files",
-        DamagedApproval = "the record of the project's approved version is damaged",
-        NoControlGroup = "cannot write to the project's control group",
-    }
-}
-
-crate::code::codes! {
-    /// What is wrong with a container of a project that runs.
-    ContainerProblem {
-        /// It has ended, and has not run for ten seconds since.
-        Restarting = "restarting",
-        /// Its `healthcheck` fails.
-        Unhealthy = "unhealthy",
-    }
-}
-
-/// The lag from which a far copy does not count as keeping up. The alert `SfhaCopyStale` has the same limit.
-const MAX_ASYNC_LAG_MS: u64 = 60_000;
-
-impl ServiceStatus {
-    /// Whether the copy is as current as it is meant to be: in sync or, for a far copy, less than a minute behind. A
-    /// far copy of a stopped service also counts. A copy with a pending task does not.
-    #[must_use]
-    pub fn keeps_up(&self, copy: &CopyStatus) -> bool {
-        let follows = copy.state == CopyState::Following
-            && copy.lag_ms.max(copy.replay_lag_ms).is_none_or(|ms| ms < MAX_ASYNC_LAG_MS);
-        copy.pending.is_none()
-            && (self.is_in_sync(&copy.node) || (copy.is_async && (follows || self.stopped)))
-    }
-
-    /// Whether the copy is the primary or follows it, and also keeps up.
-    #[must_use]
-    pub fn works(&self, copy: &CopyStatus) -> bool {
-        matches!(copy.state, CopyState::Primary | CopyState::Following) && self.keeps_up(copy)
-    }
-
-    /// Whether the service is not active, and that node has writes that no other copy has received.
-    #[must_use]
-    pub fn waits_for_writes_of(&self, node: &str) -> bool {
-        let (own, others): (Vec<_>, Vec<_>) = self.copies.iter().partition(|it| it.node == node);
-        let receives = |it: &&&CopyStatus| {
-            matches!(it.state, CopyState::Primary | CopyState::Following | CopyState::Waiting)
-                || self.is_in_sync(&it.node)
-        };
-        let received = others.iter().filter(receives).filter_map(|it| it.position).max();
-        let is_ahead = |own: &&CopyStatus| own.state == CopyState::Primary || own.position > received;
-        self.state != ServiceState::Active && self.is_in_sync(node) && own.iter().any(is_ahead)
-    }
-
-    /// Whether the writes of that node can still reach another copy without an operator. No copy follows a stopped
-    /// service, and a database that has stopped sends nothing more. A volume goes on sending.
-    #[must_use]
-    pub fn can_pass_on_writes_of(&self, node: &str) -> bool {
-        use CopyState::{Following, Primary, Starting, Waiting};
-        let runs = |it: &CopyStatus| matches!(it.state, Primary | Starting | Following | Waiting);
-        let is_ahead = |it: &WaitsFor| it.code == WaitCause::CopyAhead && it.name.as_deref() == Some(node);
-        self.copies.iter().any(|it| it.node != node && runs(it))
-            && !(self.folders.is_empty() && self.waits_for.as_ref().is_some_and(is_ahead))
-    }
-
-    #[must_use]
-    pub fn is_in_sync(&self, node: &str) -> bool {
-        self.in_sync.iter().flatten().any(|other| other == node)
-    }
-}
-
-/// What may still run of a service after a failed stop.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Remains {
-    /// The service's unit, or one that has to stop with it.
-    pub unit: String,
-    pub reason: RemainsReason,
-    /// The first few processes that are left.
-    #[serde(default)]
-    pub processes: Vec<Process>,
-}
-
-/// Why a stop does not count.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
-#[schemars(transform = crate::code::allow_others)]
-pub enum RemainsReason {
-    /// The unit is still active, or processes of it are left.
-    Running,
-    /// Its stop command has not ended yet.
-    Stopping,
-    /// Its stop command has failed. Only an operator can confirm the stop.
-    CommandFailed,
-    /// The client of a container was killed, and no stop command ran. Only an operator can confirm the stop.
-    ClientKilled,
-    /// Its OCF agent cannot stop it.
-    Agent,
-    /// systemd does not answer, or a reason of a newer version.
-    #[serde(other)]
-    Unknown,
-}
-
-/// A process on a node.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Process {
-    pub pid: u32,
-    /// Its name, without arguments.
-    pub name: String,
-}
-
-/// The standby unit of a service on one node.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct StandbyUnitStatus {
-    pub state: StandbyUnitState,
-    pub problem: Option<ResourceProblem>,
 }
 
 /// A rule for the placement or the start order of resources. What a service goes with, and groups, are reported as rules
