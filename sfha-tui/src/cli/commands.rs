@@ -1,6 +1,7 @@
 //! Carries out the commands: most ask the daemon and print its answer.
 
 use std::io::IsTerminal;
+use std::pin::Pin;
 use std::time::Duration;
 
 use jiff::Timestamp;
@@ -303,6 +304,20 @@ fn session(global: &Global) -> Session {
 
 fn note(line: Sentence) {
     paint::err(Paint::stderr().lines(&[line]).trim_end());
+}
+
+/// Returns the outcome of `work` if that ends within `delay`. Otherwise, tells the user what the command waits for.
+async fn end_or_explain<T>(
+    global: &Global,
+    work: Pin<&mut impl Future<Output = T>>,
+    delay: Duration,
+    explanation: &str,
+) -> Option<T> {
+    let outcome = tokio::time::timeout(delay, work).await.ok();
+    if outcome.is_none() && !global.json {
+        paint::err(explanation);
+    }
+    outcome
 }
 
 /// Prints the outcome of a job.

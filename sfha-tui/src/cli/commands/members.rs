@@ -8,7 +8,7 @@ use sfha_proto::ErrorCode;
 use sfha_proto::documents;
 use sfha_proto::message::{NodeRemoveParams, SiteParams, WitnessParams, method};
 
-use super::{CHANGE_TIMEOUT, ask, call, note, session, show, show_done};
+use super::{CHANGE_TIMEOUT, ask, call, end_or_explain, note, session, show, show_done};
 use crate::cli::Global;
 use crate::jobs::{MOVE_TIMEOUT, leave};
 use crate::text::problem::Problem;
@@ -103,13 +103,10 @@ pub async fn remove(
 /// Says what a removal waits for, if it takes longer than that of a node without services.
 async fn explained<T>(global: &Global, removal: impl Future<Output = T>) -> T {
     let mut removal = std::pin::pin!(removal);
-    if let Ok(outcome) = tokio::time::timeout(EXPLANATION_DELAY, &mut removal).await {
-        return outcome;
+    match end_or_explain(global, removal.as_mut(), EXPLANATION_DELAY, &t!("handing-over")).await {
+        Some(outcome) => outcome,
+        None => removal.await,
     }
-    if !global.json {
-        paint::err(&t!("handing-over"));
-    }
-    removal.await
 }
 
 async fn warn_of_fewer_nodes(global: &Global) {

@@ -12,7 +12,7 @@ use sfha_proto::status::{ClusterStatus, Phase, ResourceProblem, ServiceStatus};
 use sfha_proto::{ErrorCode, SCHEMA};
 use tokio::time::Instant;
 
-use super::{CHANGE_TIMEOUT, ask, call, session, show, simulate, status};
+use super::{CHANGE_TIMEOUT, ask, call, end_or_explain, session, show, simulate, status};
 use crate::cli::Global;
 use crate::client::Connection;
 use crate::jobs::start::PROGRESS_DELAY;
@@ -101,11 +101,8 @@ async fn move_when_caught_up(global: &Global, params: &FailoverParams) -> Result
 /// returns the services that have left such a disk meanwhile.
 async fn explained<T>(global: &Global, moving: impl Future<Output = T>) -> (T, Vec<Moved>) {
     let mut moving = std::pin::pin!(moving);
-    if let Ok(done) = tokio::time::timeout(PROGRESS_DELAY, &mut moving).await {
+    if let Some(done) = end_or_explain(global, moving.as_mut(), PROGRESS_DELAY, &t!("moving")).await {
         return (done, Vec::new());
-    }
-    if !global.json {
-        paint::err(&t!("moving"));
     }
     let services = async || status(global).await.map(|status| status.services).unwrap_or_default();
     let (before, done) = tokio::join!(services(), moving);
