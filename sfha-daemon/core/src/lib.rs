@@ -49,6 +49,7 @@ pub mod overload;
 pub mod probing;
 pub mod record;
 pub mod refusal;
+pub mod removal;
 pub mod simulate;
 pub mod state;
 pub mod time;

@@ -462,6 +462,11 @@ impl ClusterState {
         self.nodes.get(&id).map_or_else(|| id.to_string(), |node| node.name.clone())
     }
 
+    #[must_use]
+    pub fn is_standby(&self, node: NodeId) -> bool {
+        self.nodes.get(&node).is_some_and(|it| it.standby)
+    }
+
     /// Whether a notice from that address on the LAN counts. A node that has missed a join needs those of nodes that it
     /// does not know. But a removed node still has the cluster's secret.
     #[must_use]

@@ -21,9 +21,6 @@ use crate::storage::leaving::{Marker, Stage};
 /// Longest time for the clean-up after `leave`.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(40);
 
-/// How long a leaving node waits for other nodes to take over its VIPs.
-const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(10);
-
 impl Daemon {
     /// Cleans up whenever this node has been removed from its cluster, by itself or by other nodes. Never returns.
     pub async fn watch_removal(self: Arc<Self>) {
@@ -112,7 +109,7 @@ impl Daemon {
     /// Asks the other nodes to remove this one; then [`Self::watch_removal`] cleans up.
     async fn ask_to_leave(&self, runtime: &Runtime) -> Result<(), Failure> {
         let state = runtime.core.state();
-        let was_standby = state.nodes.get(&runtime.node.me).is_some_and(|node| node.standby);
+        let was_standby = state.is_standby(runtime.node.me);
         let name = runtime.node.config.node.name.clone();
         let marker = match Marker::load(&self.paths)? {
             Some(asked) => asked,
@@ -219,14 +216,5 @@ fn is_temporary(code: ErrorCode) -> bool {
 async fn hand_over_and_go(runtime: &Runtime) -> Result<(), Failure> {
     let me = runtime.node.me;
     hand_over(runtime, me).await?;
-    let name = runtime.core.state().node_name(me);
-    let mut status = runtime.core.watch_status();
-    let handed_over = status.wait_for(|status| {
-        let own = |node: &Option<String>| node.as_ref() == Some(&name);
-        !status.vips.iter().any(|vip| own(&vip.holder) || own(&vip.target))
-    });
-    if tokio::time::timeout(HAND_OVER_TIMEOUT, handed_over).await.is_err() {
-        warn!("not all VIPs were taken over by other nodes; leaving anyway");
-    }
     members::remove(&runtime.core, me).await
 }

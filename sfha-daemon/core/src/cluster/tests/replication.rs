@@ -3,6 +3,7 @@
 mod alerts;
 mod neighbours;
 mod operations;
+mod removal;
 mod volumes;
 
 use std::collections::BTreeMap;
