@@ -155,6 +155,16 @@ pub fn stays(what: &str, time: Duration, condition: impl Fn() -> bool) {
     assert!(broke.is_err(), "{what} did not stay");
 }
 
+/// Adds a removed node again, and returns the primary once all copies are in sync. `members` lists the nodes as the
+/// status does, in the order of their joins.
+pub fn rejoin(cluster: &Cluster, members: &mut [usize], node: usize) -> usize {
+    let has_left = || cluster.node(node).sh("test ! -e /etc/sfha/config.yml").is_ok();
+    wait_until("its end", 2 * MAX_WAIT, has_left).unwrap();
+    members.sort_by_key(|it| *it == node);
+    cluster.join(node, &cluster.token(members[0]).unwrap().token).unwrap();
+    sfha_tests::database::wait_in_sync(cluster, members).unwrap()
+}
+
 /// Drops a node's incoming and outgoing packets for this UDP port, until [`unblock`].
 pub fn block(node: &Node, port: u16) {
     let rules = format!(

@@ -19,7 +19,7 @@ use sfha_tests::lab::{Debian, Lab, Node, wait_until};
 use sfha_tests::pages::root;
 use sfha_tests::recipe;
 
-use crate::common::lab_of;
+use crate::common::{lab_of, rejoin};
 use crate::recipes::on_all;
 
 const ALL: [usize; 3] = [0, 1, 2];
@@ -330,4 +330,34 @@ fn a_node_that_never_had_the_server_holds_up_no_removal() {
     assert!(added.stderr.contains("node3"), "{added:?}");
     cluster.sfha(0, &["service", "remove", "db", "--yes"]).unwrap().ok().unwrap();
     assert!(cluster.status(0).unwrap().releasing.is_empty());
+}
+
+#[test]
+fn a_primary_is_removed_while_clients_write_and_loses_no_commit() {
+    let cluster = &installed(Debian::Bookworm, "pg-removal", |_| {});
+    let _logs = Logs(cluster);
+    database::replicate(cluster, "").unwrap();
+    let writer = writer(cluster);
+    let (mut members, mut primary) = (ALL, wait_in_sync(cluster, &ALL).unwrap());
+    for is_synchronous in [true, false] {
+        if !is_synchronous {
+            let edit = r"sed -i 's/^\( *\)options:$/&\n\1  synchronous: false/' /etc/sfha/config.yml";
+            run(cluster.node(primary), &format!("{edit}; sfha reload --yes"));
+            wait_answer(cluster.node(primary), "show synchronous_standby_names", "");
+        }
+        for asked in [1, 0] {
+            run(cluster.node((primary + asked) % 3), &format!("sfha node remove node{} --yes", primary + 1));
+            writer.wait_written().unwrap();
+            primary = rejoin(cluster, &mut members, primary);
+            writer.check(cluster.node(primary)).unwrap();
+        }
+    }
+
+    // Only a start compares the copies of a stopped database.
+    let last = cluster.node(primary);
+    let refusal = run(last, "sfha service stop db --yes; ! sfha --json leave --yes");
+    assert!(refusal.contains("not-handed-over"), "{refusal}");
+    run(last, "sfha service start db");
+    assert_eq!(wait_in_sync(cluster, &members).unwrap(), primary);
+    writer.check(last).unwrap();
 }

@@ -11,6 +11,10 @@ use sfha_tests::recipe;
 use crate::common::{lab_of, unblock};
 use crate::postgresql::{follow, read_kept, wait_kept};
 
+/// A replica with this rule receives nothing from its primary.
+const STALL: &str =
+    "table inet sfhatest { chain in { type filter hook input priority 0; iif != lo tcp sport 6379 drop; }; }";
+
 pub fn redis(node: &Node, command: &str) -> String {
     node.sh(&format!("REDISCLI_AUTH=SECRET redis-cli {command} 2>/dev/null | tail -n 1"))
         .unwrap()
@@ -148,8 +152,7 @@ fn check_restarts(debian: Debian) {
     }
     first.sh("sfha failover cache --to node1").unwrap();
     assert_eq!(wait_in_sync(&cluster, &[0, 1]).unwrap(), 0);
-    let stall = "table inet sfhatest { chain in { type filter hook input priority 0; iif != lo tcp sport 6379 drop; }; }";
-    second.exec_ok(&["nft", stall]).unwrap();
+    second.exec_ok(&["nft", STALL]).unwrap();
     add_keys(first, "third");
     assert!(!cluster.sfha(0, &["failover", "cache", "--to", "node2"]).unwrap().success());
     wait_until("the old primary", MAX_WAIT, || redis(first, "set empty no") == "OK").unwrap();
@@ -164,6 +167,36 @@ fn check_restarts(debian: Debian) {
     })
     .unwrap();
     cluster.down().unwrap();
+}
+
+#[test]
+fn a_primary_of_redis_is_only_removed_once_a_replica_has_its_last_writes() {
+    let cluster = Cluster::formed_in(LabOptions::unique("redis-removal").with_volatile_disks()).unwrap();
+    let [first, second, third] = [0, 1, 2].map(|node| cluster.node(node));
+    let remove = |name| {
+        let command = ["sfha", "--json", "node", "remove", name, "--yes"];
+        third.exec_within(2 * MAX_WAIT, &command).unwrap().json().unwrap()["error"]["code"].clone()
+    };
+    replicate_volatile(&cluster, Debian::Bookworm);
+    assert_eq!(wait_in_sync(&cluster, &[0, 1]).unwrap(), 0);
+
+    second.exec_ok(&["nft", STALL]).unwrap();
+    add_keys(first, "second");
+    assert_eq!(remove("node1"), "not-handed-over");
+    wait_until("the old primary", MAX_WAIT, || redis(first, "set back yes") == "OK").unwrap();
+    unblock(second);
+    assert_eq!(wait_in_sync(&cluster, &[0, 1]).unwrap(), 0);
+    wait_keys(second, 201);
+
+    let script = "REDISCLI_AUTH=SECRET redis-cli -r -1 -i 0.001 incr count >/root/counted";
+    let mut counter = first.spawn(&["sh", "-c", script]).unwrap();
+    wait_keys(first, 202);
+    assert_eq!(remove("node1"), serde_json::Value::Null);
+    counter.wait(MAX_WAIT).unwrap();
+    assert_eq!(wait_in_sync(&cluster, &[1]).unwrap(), 1);
+    let counted = first.sh("grep '^[0-9]' /root/counted | tail -n 1").unwrap();
+    assert_eq!(redis(second, "get count"), counted.trim_end());
+    wait_keys(second, 202);
 }
 
 #[test]

@@ -10,7 +10,7 @@ use sfha_tests::lab::{Debian, LabOptions, Line, Node, wait_until};
 use sfha_tests::pages::root;
 use sfha_tests::recipe;
 
-use crate::common::lab_of;
+use crate::common::{lab_of, rejoin};
 use crate::containers;
 
 const ALL: &[usize] = &[0, 1, 2];
@@ -439,17 +439,10 @@ fn a_holder_is_only_removed_once_the_others_have_its_last_writes() {
     let run = |node, command: &str| {
         cluster.node(node).exec_within(4 * MAX_WAIT, &["sh", "-c", command]).unwrap().ok().unwrap()
     };
-    // The status lists the nodes in the order in which they have joined.
     let mut members = ALL.to_vec();
-    let mut rejoin = |node, via| {
+    let mut rejoin = |node| {
         cluster.lab().set_line(node, Line::default()).unwrap();
-        wait_until("its end", 2 * MAX_WAIT, || {
-            cluster.node(node).sh("test ! -e /etc/sfha/config.yml").is_ok()
-        })
-        .unwrap();
-        cluster.join(node, &cluster.token(via).unwrap().token).unwrap();
-        members.sort_by_key(|it| *it == node);
-        wait_in_sync(&cluster, &members).unwrap()
+        rejoin(&cluster, &mut members, node)
     };
     wait_in_sync(&cluster, ALL).unwrap();
 
@@ -473,13 +466,13 @@ fn a_holder_is_only_removed_once_the_others_have_its_last_writes() {
     run(0, "echo 8 >/run/delay");
     run(1, "sfha node remove node1 --yes");
     run(0, "rm /run/delay");
-    let holder = rejoin(0, 1);
+    let holder = rejoin(0);
     assert_eq!(in_folder(cluster.node(holder), "cksum before-removal"), sum);
     assert_eq!(run(holder, "grep -c node1 /etc/app.conf").trim(), "3", "the service has stopped by itself");
 
     let sum = upload(holder, "before-leave");
     run(holder, "sfha leave --yes");
-    let holder = rejoin(holder, (holder + 1) % 3);
+    let holder = rejoin(holder);
     assert_eq!(in_folder(cluster.node(holder), "cksum before-leave"), sum);
 
     let sum = upload(holder, "before-restart");
@@ -487,7 +480,7 @@ fn a_holder_is_only_removed_once_the_others_have_its_last_writes() {
     let stopped = "until ! systemctl -q is-active app; do sleep 0.1; done";
     let said = run(holder, &format!("sfha --json leave --yes & {stopped}; systemctl restart sfha; wait"));
     assert!(!said.contains("no-quorum"), "{said}");
-    let holder = rejoin(holder, (holder + 1) % 3);
+    let holder = rejoin(holder);
     assert_eq!(in_folder(cluster.node(holder), "cksum before-restart"), sum);
 
     // A node may be powered off once `standby` has ended.
@@ -504,6 +497,39 @@ fn a_holder_is_only_removed_once_the_others_have_its_last_writes() {
     wait_in_sync(&cluster, &members).unwrap();
     run(holder, &format!("sfha maintenance on; sfha node remove node{} --force --yes", next + 1));
     assert_eq!(cluster.status(holder).unwrap().nodes.len(), 2);
+}
+
+#[test]
+fn a_removal_that_is_cancelled_or_loses_its_node_keeps_the_member_and_its_last_writes() {
+    let cluster = prepared(LabOptions::unique("volume-cancel").with_volatile_disks().with_lines());
+    let [first, second] = [0, 1].map(|node| cluster.node(node));
+    first.sh(ADD).unwrap();
+    let cancel = || drop(second.sh("sfha unstandby node1").unwrap());
+    let cut_power = || first.cut().unwrap();
+    for (file, interrupt) in [("before-cancel", &cancel as &dyn Fn()), ("before-cut", &cut_power)] {
+        assert_eq!(wait_in_sync(&cluster, ALL).unwrap(), 0);
+        let narrow = Line { up: "kbit=4000,queue=50ms".parse().unwrap(), ..Line::default() };
+        cluster.lab().set_line(0, narrow).unwrap();
+        let sum = in_folder(first, &format!("head -c 12M /dev/urandom >{file}; sync -f .; cksum {file}"));
+        let script = "sfha --json node remove node1 --yes >/root/answer 2>&1";
+        let mut removal = second.spawn(&["sh", "-c", script]).unwrap();
+        wait_until("the stop", MAX_WAIT, || first.sh("systemctl is-active app").is_err()).unwrap();
+        wait_copy(&cluster, 0, "the last transfer", |it| it.state != CopyState::Primary);
+        interrupt();
+        removal.wait(MAX_WAIT).unwrap();
+        let answer = second.read_file("/root/answer").unwrap();
+        assert!(answer.contains("not-handed-over"), "{answer}");
+        cluster.lab().set_line(0, Line::default()).unwrap();
+        if file == "before-cut" {
+            cluster.boot_after_power_cut(0).unwrap();
+        }
+        let holder = wait_in_sync(&cluster, ALL).unwrap();
+        assert_eq!(in_folder(cluster.node(holder), &format!("cksum {file}")), sum);
+        assert!(cluster.status(1).unwrap().nodes.iter().all(|it| !it.standby));
+        if holder != 0 {
+            first.sh("sfha failover app --to node1").unwrap();
+        }
+    }
 }
 
 #[test]
