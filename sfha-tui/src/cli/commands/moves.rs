@@ -238,7 +238,9 @@ async fn emptied(global: &Global, node: Option<&str>) -> String {
         let unsent = Vec::from_iter(status.services.iter().filter(|it| it.waits_for_writes_of(node)));
         let is_settled = status.phase == Phase::Operational
             && unsent.iter().all(|it| {
-                it.folders.is_empty() || !it.can_pass_on_writes_of(node) || status.is_maintained(&it.name)
+                // The copies of a database are only compared once a node is to take it.
+                let is_idle = it.folders.is_empty() && it.holder.is_none() && it.target.is_none();
+                is_idle || !it.can_pass_on_writes_of(node) || status.is_maintained(&it.name)
             })
             && left.iter().all(|(name, problem)| {
                 status.is_maintained(name) || *problem == Some(&ResourceProblem::StopFailed)
