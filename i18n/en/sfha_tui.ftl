@@ -943,9 +943,25 @@ error-node-outdated = { $name } runs sfha { $program }, which lacks this feature
 error-daemon-missing = Corosync is running on { $name }, but the sfhad daemon is not: this node would carry on alone.
     .bare = Corosync is running on this node, but the sfhad daemon is not: it would carry on alone.
     .next = On that node: “systemctl start sfha” or “systemctl stop corosync”; then try again.
-error-not-handed-over = { $name } was not removed: its services have not moved with all their writes.
+error-not-handed-over = { $name } was not removed: { $reason ->
+        [cancelled] its standby was ended, which cancels the removal
+        [offline] it went offline before its services had moved
+        [maintenance] { $resource } is in maintenance, and cannot move
+        [stop-failed] { $resource } has failed to stop
+        [stopped] { $resource } is stopped, and this node may have its newest data
+        [copies-behind] the other copies of { $resource } lack its last writes
+       *[timed-out] { $resource } has not moved within nine minutes
+    }.
     .bare = The node was not removed: its services have not moved with all their writes.
-    .next = The removal was cancelled, the node went offline, or a service cannot move, for example because it is stopped or in maintenance. Check “sfha status”, then try again. To give up the last writes: sfha node remove NODE --force
+    .next = { $reason ->
+        [cancelled] To see where its services run: sfha status
+        [offline] Bring the node back first: it may have writes that no other node has.
+        [maintenance] End the maintenance, then try again.
+        [stop-failed] To see what is left of the service: sfha status
+        [stopped] Start the service while { $name } is not in standby, then try again: sfha service start { $resource }
+        [copies-behind] Try again once a copy has caught up. To see the copies: sfha service list
+       *[timed-out] To see what the service waits for: sfha status
+    }
 error-mesh-down = The mesh was taken down on this node by “sfha mesh down”.
     .next = To restore it: sfha mesh up
 error-corosync-missing = Corosync is not installed ({ $program } not found).

@@ -959,9 +959,25 @@ error-node-outdated = { $name } utilise sfha { $program }, qui n’a pas cette f
 error-daemon-missing = Corosync tourne sur { $name }, mais pas le démon sfhad : ce nœud continuerait seul.
     .bare = Corosync tourne sur ce nœud, mais pas le démon sfhad : il continuerait seul.
     .next = Sur ce nœud : « systemctl start sfha » ou « systemctl stop corosync » ; puis réessayez.
-error-not-handed-over = { $name } n’a pas été retiré : ses services n’ont pas basculé avec toutes leurs écritures.
+error-not-handed-over = { $name } n’a pas été retiré : { $reason ->
+        [cancelled] il est sorti de veille, ce qui annule le retrait
+        [offline] il est passé hors ligne avant la bascule de ses services
+        [maintenance] { $resource } est en maintenance et ne peut pas basculer
+        [stop-failed] l’arrêt de { $resource } a échoué
+        [stopped] { $resource } est arrêté, et ses données les plus récentes peuvent être sur ce nœud
+        [copies-behind] les autres copies de { $resource } n’ont pas ses dernières écritures
+       *[timed-out] { $resource } n’a pas basculé en neuf minutes
+    }.
     .bare = Le nœud n’a pas été retiré : ses services n’ont pas basculé avec toutes leurs écritures.
-    .next = Le retrait a été annulé, le nœud est passé hors ligne, ou un service ne peut pas basculer, par exemple parce qu’il est arrêté ou en maintenance. Consultez « sfha status », puis réessayez. Pour renoncer aux dernières écritures : sfha node remove NŒUD --force
+    .next = { $reason ->
+        [cancelled] Pour voir où tournent ses services : sfha status
+        [offline] Remettez d’abord ce nœud en ligne : il peut avoir des écritures qu’aucun autre n’a reçues.
+        [maintenance] Terminez la maintenance, puis réessayez.
+        [stop-failed] Pour voir ce qui reste du service : sfha status
+        [stopped] Démarrez le service sans que { $name } soit en veille, puis réessayez : sfha service start { $resource }
+        [copies-behind] Réessayez quand une copie aura rattrapé son retard. Pour voir les copies : sfha service list
+       *[timed-out] Pour voir ce que le service attend : sfha status
+    }
 error-mesh-down = Le maillage de ce nœud a été coupé par « sfha mesh down ».
     .next = Pour le rétablir : sfha mesh up
 error-corosync-missing = Corosync n’est pas installé ({ $program } est introuvable).

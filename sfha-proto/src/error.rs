@@ -95,7 +95,9 @@ pub enum ErrorCode {
     LastNode,
     /// On this node Corosync is running, but not the daemon. Details: `name`.
     DaemonMissing,
-    /// The node was not removed, because its services have not moved with all their writes. Details: `name`.
+    /// The node was not removed, because its services have not moved with all their writes. Details: `name`, `reason`
+    /// (`cancelled`, `offline`, `maintenance`, `stop-failed`, `stopped`, `copies-behind` or `timed-out`), `resource` (for
+    /// all but the first two).
     NotHandedOver,
     /// The change needs the daemons of all nodes. Details: `nodes`.
     NeedsAllNodes,
