@@ -476,10 +476,12 @@ fn a_holder_is_only_removed_once_the_others_have_its_last_writes() {
     assert_eq!(in_folder(cluster.node(holder), "cksum before-leave"), sum);
 
     let sum = upload(holder, "before-restart");
-    // The daemon goes on with a leave after a restart.
+    // A restart of the daemon ends the command, and the node stays in standby.
     let stopped = "until ! systemctl -q is-active app; do sleep 0.1; done";
     let said = run(holder, &format!("sfha --json leave --yes & {stopped}; systemctl restart sfha; wait"));
     assert!(!said.contains("no-quorum"), "{said}");
+    cluster.wait_in_step(ALL, MAX_WAIT).unwrap();
+    run(holder, "sfha leave --yes");
     let holder = rejoin(holder);
     assert_eq!(in_folder(cluster.node(holder), "cksum before-restart"), sum);
 
@@ -504,32 +506,49 @@ fn a_removal_that_is_cancelled_or_loses_its_node_keeps_the_member_and_its_last_w
     let cluster = prepared(LabOptions::unique("volume-cancel").with_volatile_disks().with_lines());
     let [first, second] = [0, 1].map(|node| cluster.node(node));
     first.sh(ADD).unwrap();
-    let cancel = || drop(second.sh("sfha unstandby node1").unwrap());
-    let cut_power = || first.cut().unwrap();
-    for (file, interrupt) in [("before-cancel", &cancel as &dyn Fn()), ("before-cut", &cut_power)] {
-        assert_eq!(wait_in_sync(&cluster, ALL).unwrap(), 0);
+    // Begins a removal of the first node, and returns during the last transfer of that file.
+    let begin = |asked: &Node, command: &str, file: &str| {
+        if wait_in_sync(&cluster, ALL).unwrap() != 0 {
+            first.sh("sfha failover app --to node1").unwrap();
+            wait_in_sync(&cluster, ALL).unwrap();
+        }
         let narrow = Line { up: "kbit=4000,queue=50ms".parse().unwrap(), ..Line::default() };
         cluster.lab().set_line(0, narrow).unwrap();
         let sum = in_folder(first, &format!("head -c 12M /dev/urandom >{file}; sync -f .; cksum {file}"));
-        let script = "sfha --json node remove node1 --yes >/root/answer 2>&1";
-        let mut removal = second.spawn(&["sh", "-c", script]).unwrap();
+        let script = format!("sfha --json {command} --yes >/root/answer 2>&1");
+        let removal = asked.spawn(&["sh", "-c", &script]).unwrap();
         wait_until("the stop", MAX_WAIT, || first.sh("systemctl is-active app").is_err()).unwrap();
         wait_copy(&cluster, 0, "the last transfer", |it| it.state != CopyState::Primary);
-        interrupt();
+        (removal, sum)
+    };
+    for reason in ["cancelled", "offline"] {
+        let (mut removal, sum) = begin(second, "node remove node1", reason);
+        if reason == "cancelled" {
+            second.sh("sfha unstandby node1").unwrap();
+        } else {
+            first.cut().unwrap();
+        }
         removal.wait(MAX_WAIT).unwrap();
         let answer = second.read_file("/root/answer").unwrap();
-        assert!(answer.contains("not-handed-over"), "{answer}");
+        assert!(answer.contains(&format!(r#""reason":"{reason}""#)), "{answer}");
         cluster.lab().set_line(0, Line::default()).unwrap();
-        if file == "before-cut" {
+        if reason == "offline" {
             cluster.boot_after_power_cut(0).unwrap();
         }
         let holder = wait_in_sync(&cluster, ALL).unwrap();
-        assert_eq!(in_folder(cluster.node(holder), &format!("cksum {file}")), sum);
+        assert_eq!(in_folder(cluster.node(holder), &format!("cksum {reason}")), sum);
         assert!(cluster.status(1).unwrap().nodes.iter().all(|it| !it.standby));
-        if holder != 0 {
-            first.sh("sfha failover app --to node1").unwrap();
-        }
     }
+
+    // After a crash, the node may have writes that the others lack, so it does not go on by itself.
+    let (_leave, sum) = begin(first, "leave", "late");
+    first.cut().unwrap();
+    cluster.lab().set_line(0, Line::default()).unwrap();
+    cluster.boot_after_power_cut(0).unwrap();
+    crate::common::stays("its membership", MAX_WAIT / 3, || first.sh("test -e /etc/sfha/config.yml").is_ok());
+    first.sh("sfha unstandby").unwrap();
+    let holder = wait_in_sync(&cluster, ALL).unwrap();
+    assert_eq!(in_folder(cluster.node(holder), "cksum late"), sum);
 }
 
 #[test]

@@ -6,7 +6,7 @@ use std::time::Duration;
 use sfha_proto::{ErrorCode, Failure};
 use tracing::{error, info, warn};
 
-use super::hand_over::{end_standby, hand_over};
+use super::hand_over::{end_standby, hand_over, needs_hand_over};
 use super::{Daemon, Mode, RETRY_INTERVAL};
 use crate::background::members;
 use crate::error::{describe, internal};
@@ -115,13 +115,21 @@ impl Daemon {
             Some(asked) => asked,
             None => Marker { was_standby, ..Marker::new(Stage::Asked, &state.cluster, &name) },
         };
-        marker.save(&self.paths)?;
-        let Err(failure) = hand_over_and_go(runtime).await else { return Ok(()) };
+        let attempt = async {
+            // After a crash during this wait, only this node may have the last writes. So the marker, with which the
+            // next start would complete the leave, comes afterwards.
+            if needs_hand_over(runtime, runtime.node.me).await? {
+                hand_over(runtime, runtime.node.me).await?;
+            }
+            marker.save(&self.paths)?;
+            hand_over_and_go(runtime).await
+        };
+        let Err(failure) = attempt.await else { return Ok(()) };
         if !runtime.core.state().nodes.contains_key(&runtime.node.me) {
             return Ok(());
         }
         if failure.code == ErrorCode::NoDaemon {
-            // The daemon is stopping. Its next start finds the marker.
+            // The daemon is stopping. Its next start goes on if it finds the marker.
             return Err(failure);
         }
         // Restore the state before the request.

@@ -36,7 +36,7 @@ pub(super) async fn remove(runtime: &Runtime, node: NodeId) -> Result<(), Failur
 }
 
 /// Waits until the members agree, and returns whether the node has something to hand over.
-async fn needs_hand_over(runtime: &Runtime, node: NodeId) -> Result<bool, Failure> {
+pub(super) async fn needs_hand_over(runtime: &Runtime, node: NodeId) -> Result<bool, Failure> {
     let mut status = runtime.core.watch_status();
     let agreed = status.wait_for(|it| it.phase != Phase::Synchronising);
     let Ok(Ok(status)) = tokio::time::timeout(STANDBY_TIMEOUT, agreed).await else {
