@@ -26,6 +26,8 @@ const STATUS_INTERVAL: Duration = Duration::from_millis(200);
 /// As often as the primary measures the lag of its copies.
 const CATCH_UP_INTERVAL: Duration = Duration::from_secs(2);
 const CATCH_UP_NOTE_DELAY: Duration = Duration::from_secs(10);
+/// The status shows an edit of a stopped volume after the next snapshot, which takes up to this long.
+const EDIT_DELAY: Duration = Duration::from_secs(5);
 
 pub async fn failover(global: &Global, params: FailoverParams) -> Result<(), Problem> {
     // A daemon of that version ignores `from`, and would move the resources of all nodes.
@@ -236,7 +238,9 @@ async fn emptied(global: &Global, node: Option<&str>) -> String {
         }
         let left = held(&status, node);
         let unsent = Vec::from_iter(status.services.iter().filter(|it| it.waits_for_writes_of(node)));
+        let may_be_edited = status.services.iter().any(|it| it.stopped && !it.folders.is_empty());
         let is_settled = status.phase == Phase::Operational
+            && (!may_be_edited || !unsent.is_empty() || started.elapsed() > EDIT_DELAY)
             && unsent.iter().all(|it| {
                 // The copies of a database are only compared once a node is to take it.
                 let is_idle = it.folders.is_empty() && it.holder.is_none() && it.target.is_none();

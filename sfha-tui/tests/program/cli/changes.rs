@@ -124,6 +124,31 @@ fn a_standby_ends_when_the_node_holds_nothing() {
 }
 
 #[test]
+fn a_standby_warns_of_an_edit_that_the_status_shows_late() {
+    let looks = AtomicUsize::new(0);
+    let fake = Fake::start(move |request| {
+        if request["method"] != "status" {
+            return result(request, json!({}));
+        }
+        let mut status = fixture("healthy");
+        status["nodes"][1]["standby"] = json!(true);
+        status["vips"] = json!([]);
+        let position = if looks.fetch_add(1, Ordering::Relaxed) < 2 { 5 } else { 6 };
+        status["services"] = json!([{
+            "name": "app", "unit": "app.service", "state": "stopped", "stopped": true, "failures": 0,
+            "folders": ["/srv/app"], "in_sync": ["node1", "node2"],
+            "copies": [
+                {"node": "node1", "state": "stopped", "position": 5},
+                {"node": "node2", "state": "stopped", "position": position},
+            ],
+        }]);
+        result(request, status)
+    });
+    let output = run(fake.socket(), "standby node2 --lang en");
+    assert!(stdout(&output).contains("only this node has the last writes of: app"), "{}", stdout(&output));
+}
+
+#[test]
 fn a_rotation_shows_each_step_of_each_node_and_then_the_result() {
     let fake = Fake::start(|request| {
         let mut lines = Vec::new();
