@@ -26,8 +26,8 @@ const STATUS_INTERVAL: Duration = Duration::from_millis(200);
 /// As often as the primary measures the lag of its copies.
 const CATCH_UP_INTERVAL: Duration = Duration::from_secs(2);
 const CATCH_UP_NOTE_DELAY: Duration = Duration::from_secs(10);
-/// The status shows an edit of a stopped volume after the next snapshot, which takes up to this long.
-const EDIT_DELAY: Duration = Duration::from_secs(5);
+/// The daemon looks for edits of a stopped volume every five seconds, and then has to take a snapshot.
+const EDIT_DELAY: Duration = Duration::from_secs(8);
 
 pub async fn failover(global: &Global, params: FailoverParams) -> Result<(), Problem> {
     // A daemon of that version ignores `from`, and would move the resources of all nodes.
