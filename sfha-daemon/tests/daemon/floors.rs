@@ -50,6 +50,7 @@ const CORE: &[&str] = &[
     "operation",
     "overload",
     "record",
+    "removal",
     "simulate",
 ];
 
