@@ -105,8 +105,9 @@ fn on_a_terminal_a_failover_shows_what_moves_and_asks() {
 }
 
 /// A fake whose node2 is in standby, and holds a VIP until it was asked for the third time.
-#[test]
-fn a_standby_ends_when_the_node_holds_nothing() {
+/// Puts node2 in standby. `change` edits each status, and learns whether that is one of the first two. Returns the
+/// output and the number of requests.
+fn standby(change: fn(&mut serde_json::Value, bool)) -> (String, usize) {
     let looks = AtomicUsize::new(0);
     let fake = Fake::start(move |request| {
         if request["method"] != "status" {
@@ -114,38 +115,52 @@ fn a_standby_ends_when_the_node_holds_nothing() {
         }
         let mut status = fixture("healthy");
         status["nodes"][1]["standby"] = json!(true);
-        let holder = if looks.fetch_add(1, Ordering::Relaxed) < 2 { "node2" } else { "node3" };
-        status["vips"].as_array_mut().unwrap().iter_mut().for_each(|vip| vip["holder"] = json!(holder));
+        status["vips"].as_array_mut().unwrap().iter_mut().for_each(|vip| vip["holder"] = json!("node3"));
+        change(&mut status, looks.fetch_add(1, Ordering::Relaxed) < 2);
         result(request, status)
     });
     let output = run(fake.socket(), "standby node2 --lang en");
-    assert_eq!(stdout(&output), "node2 is in standby and holds no resources.\n", "{}", stderr(&output));
-    assert_eq!(fake.requests().len(), 4);
+    (stdout(&output) + &stderr(&output), fake.requests().len())
+}
+
+const EMPTIED: &str = "node2 is in standby and holds no resources.\n";
+
+#[test]
+fn a_standby_ends_when_the_node_holds_nothing() {
+    let (said, requests) = standby(|status, is_early| {
+        status["vips"][0]["holder"] = json!(if is_early { "node2" } else { "node3" });
+    });
+    assert!(said.starts_with(EMPTIED) && requests == 4, "{said}, {requests}");
+}
+
+#[test]
+fn a_standby_waits_for_the_promotion_of_a_database_that_was_ahead() {
+    let (said, _) = standby(|status, is_early| {
+        status["services"] = json!([{
+            "name": "cache", "unit": "redis-server.service", "failures": 0, "in_sync": ["node1", "node2"],
+            "state": if is_early { "starting" } else { "active" }, "target": "node1",
+            "copies": [
+                {"node": "node1", "state": "waiting", "position": 5},
+                {"node": "node2", "state": "stopped", "position": 6},
+            ],
+        }]);
+    });
+    assert!(said.starts_with(EMPTIED), "{said}");
 }
 
 #[test]
 fn a_standby_warns_of_an_edit_that_the_status_shows_late() {
-    let looks = AtomicUsize::new(0);
-    let fake = Fake::start(move |request| {
-        if request["method"] != "status" {
-            return result(request, json!({}));
-        }
-        let mut status = fixture("healthy");
-        status["nodes"][1]["standby"] = json!(true);
-        status["vips"] = json!([]);
-        let position = if looks.fetch_add(1, Ordering::Relaxed) < 2 { 5 } else { 6 };
+    let (said, _) = standby(|status, is_early| {
         status["services"] = json!([{
             "name": "app", "unit": "app.service", "state": "stopped", "stopped": true, "failures": 0,
             "folders": ["/srv/app"], "in_sync": ["node1", "node2"],
             "copies": [
                 {"node": "node1", "state": "stopped", "position": 5},
-                {"node": "node2", "state": "stopped", "position": position},
+                {"node": "node2", "state": "stopped", "position": if is_early { 5 } else { 6 }},
             ],
         }]);
-        result(request, status)
     });
-    let output = run(fake.socket(), "standby node2 --lang en");
-    assert!(stdout(&output).contains("only this node has the last writes of: app"), "{}", stdout(&output));
+    assert!(said.contains("only this node has the last writes of: app"), "{said}");
 }
 
 #[test]
