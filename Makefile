@@ -12,8 +12,8 @@ NATIVE = $(shell dpkg --print-architecture)
 # The processors that a release is built for, by Debian's names.
 ARCHITECTURES = amd64 arm64
 SETUP = ./assets/dev/setup.sh
-# The commits of 0.1.0, 0.2.0, 0.3.0 and 0.4.0.
-RELEASES = 344bbd1 8e196de8 44b3d124 48eab944
+# The commits of 0.1.0 to 0.5.0.
+RELEASES = 344bbd1 8e196de8 44b3d124 48eab944 fa286d31
 # ARGS may select a test of any tier.
 WITH_ARGS = $(if $(ARGS),all)
 SEEDS = 200000
