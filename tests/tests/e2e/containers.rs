@@ -247,6 +247,13 @@ fn check_docker(debian: Debian) {
     let cluster = prepared(debian, "docker", 2, "docker", &["docker.io"]);
     follow(&cluster, "Un conteneur avec Docker");
     survives_its_client(&cluster, "docker");
+
+    // With Docker itself as the service, the containers are outside of the unit.
+    remove(&cluster, "service", "shop");
+    cluster.node(0).sh("sfha service add engine docker.service --only node1").unwrap();
+    let node = holder(&cluster, "engine", &[]);
+    assert_eq!(diagnosis(&cluster, node, "service-guard"), [""; 0]);
+    assert_eq!(diagnosis(&cluster, node, "service-unguarded"), ["service-unguarded"]);
 }
 
 #[test]

@@ -41,8 +41,11 @@ impl Gap {
     }
 }
 
-/// Programs that have a container run outside of their own control group.
-const CONTAINER_CLIENTS: [&str; 10] = [
+/// Programs that have a container run outside of their own control group. The engines do so, too: their containers
+/// go on when they are killed.
+const CONTAINER_CLIENTS: [&str; 12] = [
+    "dockerd",
+    "containerd",
     "docker",
     "docker-compose",
     "podman",
@@ -220,6 +223,10 @@ mod tests {
             (vec![other("app.target"), nginx()], Ok(vec![group(nginx())])),
             (vec![other("app.target")], Err(Gap::Kind)),
             (vec![container("/usr/bin/docker run --rm app")], Err(Gap::Container)),
+            (vec![container("/usr/sbin/dockerd -H fd://")], Err(Gap::Container)),
+            (vec![stopped(container("/usr/bin/containerd"))], Err(Gap::Container)),
+            (vec![nginx(), container("/usr/bin/dockerd")], Err(Gap::Container)),
+            (vec![container("/usr/bin/app /run/containerd/containerd.sock")], Ok(vec![group(container(""))])),
             (vec![container("/bin/sh -c cd /srv;docker compose up")], Err(Gap::Container)),
             (vec![container("/usr/bin/podman run --cgroups=no-conmon app")], Err(Gap::Container)),
             (vec![container("/usr/bin/podman run --cgroups=split app")], Ok(vec![group(container(""))])),
