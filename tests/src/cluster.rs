@@ -39,6 +39,11 @@ pub const VIP: &str = "10.77.0.100";
 /// Timeout for steps that are quick on an idle machine.
 pub const MAX_WAIT: Duration = Duration::from_secs(60);
 
+/// Whether a line of `wg show` is about the peer that has all unused addresses. Only the kernel's device has that peer.
+pub fn is_spare_peer(line: &str) -> bool {
+    line.starts_with("sfha+drops+")
+}
+
 /// Nodes with sfha installed, members of a cluster or not yet.
 #[derive(Debug)]
 pub struct Cluster {

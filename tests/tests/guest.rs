@@ -11,6 +11,8 @@ mod drbd;
 mod inside;
 #[path = "guest/steps.rs"]
 mod steps;
+#[path = "guest/unreachable.rs"]
+mod unreachable;
 #[path = "guest/volumes.rs"]
 mod volumes;
 #[path = "guest/watchdog.rs"]
@@ -33,6 +35,11 @@ const PANIC_LINES: usize = 15;
 #[test]
 fn kernel_wireguard_carries_the_cluster_and_works_with_userspace() {
     pass_inside("inside::a_cluster_of_both_backends");
+}
+
+#[test]
+fn kernel_wireguard_fails_no_send_to_the_mesh() {
+    pass_inside("inside::addresses_that_lead_nowhere");
 }
 
 #[test]

@@ -7,6 +7,8 @@
 //! The data plane outlives the daemon: [`Device::ensure`] adopts an interface that is up, and [`Device::sync_peers`]
 //! changes only what differs, so that a restart of sfhad interrupts no traffic.
 //!
+//! No send through the interface fails, whichever peers it has: see `placeholders`.
+//!
 //! To rotate a node's key, the other nodes first add the new key as a peer with an endpoint, *without* keepalive and
 //! allowed IPs. Then call [`Device::set_private_key`] on the node. When that has returned (or, on the other nodes,
 //! when [`Device::wait_for_handshake`] has seen the new key), call [`Device::sync_peers`] with the allowed IPs moved
@@ -24,6 +26,7 @@ mod device;
 mod error;
 mod key;
 mod link;
+mod placeholders;
 
 pub use self::changes::{AllowedIps, Changes, PeerChange};
 pub use self::device::Device;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde_json::Value;
 use sfha_proto::mesh::{MeshStatus, PeerState};
 use sfha_proto::status::ClusterStatus;
-use sfha_tests::cluster::{Cluster, MAX_WAIT, UnixSignal, VIP};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, UnixSignal, VIP, is_spare_peer};
 use sfha_tests::lab::{LabOptions, wait_until};
 
 use crate::common::WEB;
@@ -156,7 +156,8 @@ fn wg_and_sfha_agree(cluster: &Cluster) {
     for node in [0, 1, 2] {
         let mesh = cluster.mesh(node).unwrap();
         let dump = cluster.node(node).exec_ok(&["wg", "show", "wg-sfha", "dump"]).unwrap();
-        let rows: Vec<Vec<&str>> = dump.lines().map(|line| line.split('\t').collect()).collect();
+        let rows: Vec<Vec<&str>> =
+            dump.lines().filter(|line| !is_spare_peer(line)).map(|line| line.split('\t').collect()).collect();
         assert_eq!(rows[0][1..3], [mesh.public_key.as_str(), &mesh.port.to_string()]);
         assert_eq!(rows.len(), 1 + mesh.peers.len(), "{dump}");
         for peer in &mesh.peers {

@@ -6,7 +6,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use sfha_proto::message::{RotateDone, RotateStep};
-use sfha_tests::cluster::{Cluster, MAX_WAIT, UnixSignal};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, UnixSignal, is_spare_peer};
 use sfha_tests::lab::{Output, Prober, wait_until};
 
 use crate::common::Watched;
@@ -82,7 +82,11 @@ fn key(cluster: &Cluster, node: usize) -> String {
         let seen = mesh.peers.iter().find(|peer| peer.name == name).unwrap();
         assert_eq!(seen.public_key, own, "{name} as node{} sees it", other + 1);
         let peers = cluster.node(other).exec_ok(&["wg", "show", "wg-sfha", "peers"]).unwrap();
-        assert_eq!(peers.lines().count(), mesh.peers.len(), "no other key is left: {peers}");
+        assert_eq!(
+            peers.lines().filter(|line| !is_spare_peer(line)).count(),
+            mesh.peers.len(),
+            "no other key is left: {peers}"
+        );
     }
     assert_eq!(cluster.node(node).read_file("/etc/sfha/wireguard/public.key").unwrap().trim(), own);
     own

@@ -11,6 +11,7 @@ use sfha_tests::home;
 use sfha_tests::lab::{Lab, LabOptions, Nat};
 
 use crate::steps::{BACKENDS, MixedCluster, skip_system_call_filters};
+use crate::unreachable::Pair;
 use crate::watchdog::Watched;
 use crate::{dead_host, drbd, volumes};
 
@@ -29,6 +30,19 @@ fn a_cluster_of_both_backends() {
     both.a_node_changes_its_backend();
     both.a_mesh_vip_moves_between_backends();
     both.a_broken_path_is_relayed_and_healed();
+    both.no_send_has_failed();
+}
+
+#[test]
+#[ignore = "runs in the guest"]
+fn addresses_that_lead_nowhere() {
+    only_here();
+    skip_system_call_filters();
+    let pair = Pair::formed();
+    pair.a_node_starts_without_the_endpoint_of_another();
+    pair.a_device_without_placeholders_is_adopted();
+    pair.corosync_lists_a_node_without_a_peer();
+    pair.nothing_leaves_the_node();
 }
 
 #[test]

@@ -6,8 +6,10 @@ use std::time::Instant;
 
 use serde_json::Value;
 use sfha_proto::mesh::{Backend, PeerState};
-use sfha_tests::cluster::{Cluster, MAX_WAIT, MESH_IP};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, MESH_IP, is_spare_peer};
 use sfha_tests::lab::{Endpoint, Lab, LabOptions, wait_for, wait_until};
+
+use crate::unreachable::failed_sends;
 
 /// The node whose daemon is configured not to use kernel WireGuard.
 const USERSPACE: usize = 2;
@@ -88,7 +90,7 @@ impl MixedCluster {
         let Ok(output) = self.cluster.node(node).exec(&["wg", "show", "wg-sfha", "dump"]) else {
             return Vec::new();
         };
-        let rows = output.stdout.lines().skip(1).map(|line| {
+        let rows = output.stdout.lines().skip(1).filter(|line| !is_spare_peer(line)).map(|line| {
             let fields: Vec<_> = line.split('\t').collect();
             Row {
                 public_key: fields[0].to_owned(),
@@ -303,5 +305,12 @@ impl MixedCluster {
         self.ping(1, 0, &[]);
         self.in_step(&[0, 1, 2]);
         self.reached("it is direct again");
+    }
+
+    /// Through joins, new keys, a new interface, a VIP and a relay.
+    pub fn no_send_has_failed(&self) {
+        for node in self.cluster.all().into_iter().filter(|node| *node != USERSPACE) {
+            assert_eq!(failed_sends(self.cluster.node(node)), 0, "node{}", node + 1);
+        }
     }
 }

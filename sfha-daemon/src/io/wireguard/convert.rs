@@ -1,6 +1,7 @@
 //! Converts from and to the types of `wireguard-control`.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 
 use ipnet::IpNet;
 use wireguard_control as wg;
@@ -17,10 +18,11 @@ pub(super) fn public(key: PublicKey) -> wg::Key {
     wg::Key(key.0)
 }
 
-pub(super) fn update(changes: &Changes) -> wg::DeviceUpdate {
+/// A new peer without an endpoint gets `first_endpoint`.
+pub(super) fn update(changes: &Changes, first_endpoint: Option<SocketAddr>) -> wg::DeviceUpdate {
     let mut update = wg::DeviceUpdate::new();
     for change in &changes.set {
-        update = update.add_peer(peer(change));
+        update = update.add_peer(peer(change, first_endpoint));
     }
     for key in &changes.removed {
         update = update.remove_peer_by_key(&public(*key));
@@ -28,9 +30,9 @@ pub(super) fn update(changes: &Changes) -> wg::DeviceUpdate {
     update
 }
 
-fn peer(change: &PeerChange) -> wg::PeerConfigBuilder {
+fn peer(change: &PeerChange, first_endpoint: Option<SocketAddr>) -> wg::PeerConfigBuilder {
     let mut peer = wg::PeerConfigBuilder::new(&public(change.public_key));
-    if let Some(endpoint) = change.endpoint {
+    if let Some(endpoint) = change.endpoint.or(first_endpoint.filter(|_| change.new)) {
         peer = peer.set_endpoint(endpoint);
     }
     if let Some(seconds) = change.keepalive {

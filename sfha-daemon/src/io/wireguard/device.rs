@@ -16,7 +16,7 @@ use super::changes::{self, Changes, Endpoints};
 use super::link::{self, Found};
 use super::{
     Backend, DeviceStatus, NO_PROGRAM, PROGRAM_VARIABLE, Peer, PeerStatus, PrivateKey, PublicKey,
-    WireguardError, convert,
+    WireguardError, convert, placeholders,
 };
 
 /// Time limit for a userspace device to accept connections.
@@ -98,6 +98,10 @@ impl Device {
                 Err(error) => return Err(device(Backend::Kernel).failed("create")(error)),
             },
         };
+        if device.backend() == Backend::Kernel {
+            // This adds the placeholders before the first packet: Corosync may be running already.
+            device.status().await?;
+        }
         link::up(interface, mtu).await.map_err(device.failed("set up"))?;
         Ok(device)
     }
@@ -157,7 +161,7 @@ impl Device {
                 endpoints.configured(&current, &wanted);
                 return Ok(None);
             }
-            device.apply(convert::update(&changes))?;
+            device.apply(convert::update(&changes, device.first_endpoint()))?;
             endpoints.configured(&current, &wanted);
             Ok(Some(changes))
         })
@@ -196,7 +200,7 @@ impl Device {
             // In a single request, a userspace device would see no change.
             device.apply(wg::DeviceUpdate::new().remove_peer_by_key(&convert::public(peer)))?;
             let mut new_peer = wg::PeerConfigBuilder::new(&convert::public(peer));
-            if let Some(endpoint) = endpoint.or(status.endpoint) {
+            if let Some(endpoint) = endpoint.or(status.endpoint).or(device.first_endpoint()) {
                 new_peer = new_peer.set_endpoint(endpoint);
             }
             for network in &status.allowed_ips {
@@ -292,8 +296,22 @@ struct Blocking {
 }
 
 impl Blocking {
+    /// Also adds the placeholders that the device lacks, whether it is new, older than they are, or changed by hand.
     fn read(&self) -> io::Result<DeviceStatus> {
-        wg::Device::get(&self.name, self.backend.into()).map(convert::status)
+        let mut status = convert::status(wg::Device::get(&self.name, self.backend.into())?);
+        if self.backend == Backend::Kernel {
+            let missing = placeholders::missing(&status.peers);
+            if !missing.is_empty() {
+                self.apply(convert::update(&missing, None))?;
+            }
+            placeholders::hide(&mut status.peers);
+        }
+        Ok(status)
+    }
+
+    /// The endpoint of a new peer whose own is unknown.
+    fn first_endpoint(&self) -> Option<SocketAddr> {
+        (self.backend == Backend::Kernel).then_some(placeholders::NOWHERE)
     }
 
     fn apply(&self, update: wg::DeviceUpdate) -> io::Result<()> {
