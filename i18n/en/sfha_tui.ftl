@@ -637,6 +637,9 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [project-other-value] sfha would restart this container with another value for that variable, or with another folder at that path. Put the variables of your shell into the project's .env, and replace ~ with the full path. If you have edited the files, first start the project again with your usual command.
         [project-other-variables] sfha only reads the project's .env. Copy the variables of this file into it.
         [project-slow] Compose takes too long to read the project.
+        [project-not-started] this container runs, but sfha would stop it and not start it again. If it belongs to a profile, add COMPOSE_PROFILES=NAME to the project's .env. If the project no longer needs it, stop it.
+        [project-old-compose] Compose 1 cannot replace containers with Docker 26 or later, so the project would not start again. Install Compose 2: the package docker-compose-v2 (Ubuntu) or docker-compose-plugin (Docker's repository).
+        [project-of-manager] the Compose file of the stack { $name } is not on this server, but inside a manager such as Portainer. Save the file in a folder of its own, and its variables in a .env beside it, with COMPOSE_PROJECT_NAME={ $name }: under another name, its volumes would be empty. Keep the full paths of its folders. Then remove its containers, but not its volumes, and start it from the new folder.
         [project-path] give the absolute path of the project's folder, such as compose:/srv/wiki.
         [replicated-unit] write postgresql:15/main (version 15 or later) or redis:default. Your own driver needs a .service unit, and no standby unit.
         [driver-option] PostgreSQL has the options synchronous (true or false) and port; Redis has none.
@@ -1529,6 +1532,13 @@ not-ready-remedy = { $reason ->
         [no-network] sfha creates it once the project runs. If it stays missing, free its subnet on that node, and stop the containers that use a network of that name.
         [no-volume] Create it there, with the same options: docker volume create { $name }
         [no-path] Copy it to that node.
+        [no-data] Mount it there, or copy its files. To run on that folder as it is, create the file { $name }/.sfha-accept there.
+        [volume-elsewhere] The project waits for that node. Add it with --replicate instead. If each node is meant to have its own data, use --local-data with sfha service set.
+        [old-compose] Install Compose 2 there: the package docker-compose-v2 (Ubuntu) or docker-compose-plugin (Docker's repository).
+        [too-few-processors] Lower “cpus” or “cpuset” in the Compose file, and restart the service.
+        [no-runtime] Install it there, and add it to /etc/docker/daemon.json.
+        [no-gpu] Install a GPU there, with its driver and its container toolkit.
+        [no-device] Attach it there, or remove it from “devices” in the Compose file.
         [no-address] Remove that address from “ports” in the Compose file, and restart the service.
         [other-docker-root] Docker has another data-root there, with other files in a volume of that name. Move these files away.
         [name-taken] Set another COMPOSE_PROJECT_NAME in the .env file of one of them.
@@ -1578,6 +1588,13 @@ lacks-room = no room for image { $name }
 lacks-network = Docker network { $name } missing
 lacks-volume = Docker volume { $name } missing
 lacks-path = { $name } missing
+lacks-files = { $name } is empty or not mounted
+lacks-own-volume = the data of Docker volume { $name } is on another node
+lacks-new-compose = Compose 1 does not work with Docker 26 or later
+lacks-processors = a container needs { $name } processors
+lacks-runtime = Docker has no runtime { $name }
+lacks-gpu = no GPU for container { $name }
+lacks-device = device { $name } missing
 lacks-address = a port is published on { $name }, which is not its address
 lacks-other-docker-root = Docker does not use { $name }
 lacks-name = the project in { $name } has the same name

@@ -653,6 +653,9 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [project-other-value] sfha relancerait ce conteneur avec une autre valeur pour cette variable, ou un autre dossier à cet emplacement. Placez les variables de votre shell dans le .env du projet, et remplacez ~ par le chemin complet. Si vous avez modifié les fichiers, relancez d’abord le projet avec votre commande habituelle.
         [project-other-variables] sfha ne lit que le .env du projet. Copiez-y les variables de ce fichier.
         [project-slow] Compose met trop de temps à lire le projet.
+        [project-not-started] ce conteneur tourne, mais sfha l’arrêterait sans le redémarrer. S’il appartient à un profil, ajoutez COMPOSE_PROFILES=NOM au .env du projet. Si le projet n’en a plus besoin, arrêtez-le.
+        [project-old-compose] à partir de Docker 26, Compose 1 ne peut plus remplacer un conteneur ; le projet ne redémarrerait pas. Installez Compose 2 : paquet docker-compose-v2 (Ubuntu) ou docker-compose-plugin (dépôt de Docker).
+        [project-of-manager] le fichier Compose de la pile { $name } n’est pas sur ce serveur, mais dans un gestionnaire tel que Portainer. Enregistrez ce fichier dans un dossier à part, et ses variables dans un .env voisin, avec COMPOSE_PROJECT_NAME={ $name } : sous un autre nom, ses volumes seraient vides. Conservez les chemins complets de ses dossiers. Supprimez ensuite ses conteneurs, mais pas ses volumes, puis démarrez-la depuis le nouveau dossier.
         [project-path] indiquez le chemin absolu du dossier du projet, par exemple compose:/srv/wiki.
         [replicated-unit] écrivez postgresql:15/main (version 15 ou ultérieure) ou redis:default. Un pilote personnalisé exige une unité .service, sans unité secondaire.
         [driver-option] PostgreSQL accepte les options synchronous (true ou false) et port ; Redis, aucune.
@@ -1542,6 +1545,13 @@ not-ready-remedy = { $reason ->
         [no-network] sfha le crée dès que le projet tourne. S’il manque toujours, libérez son sous-réseau sur ce nœud, et arrêtez les conteneurs qui utilisent un réseau de ce nom.
         [no-volume] Créez-le sur ce nœud, avec les mêmes options : docker volume create { $name }
         [no-path] Copiez-le sur ce nœud.
+        [no-data] Montez-le sur ce nœud, ou copiez-y ses fichiers. Pour utiliser ce dossier tel quel, créez-y le fichier { $name }/.sfha-accept.
+        [volume-elsewhere] Le projet attend cet autre nœud. Ajoutez-le plutôt avec --replicate. Si chaque nœud doit avoir ses propres données, passez --local-data à sfha service set.
+        [old-compose] Installez Compose 2 sur ce nœud : paquet docker-compose-v2 (Ubuntu) ou docker-compose-plugin (dépôt de Docker).
+        [too-few-processors] Réduisez « cpus » ou « cpuset » dans le fichier Compose, puis redémarrez le service.
+        [no-runtime] Installez-le sur ce nœud, et déclarez-le dans /etc/docker/daemon.json.
+        [no-gpu] Installez un GPU sur ce nœud, avec son pilote et ses outils pour conteneurs.
+        [no-device] Branchez-le sur ce nœud, ou retirez-le de « devices » dans le fichier Compose.
         [no-address] Retirez cette adresse de « ports » dans le fichier Compose, puis redémarrez le service.
         [other-docker-root] Docker y a un autre data-root, avec d’autres fichiers dans un volume du même nom. Déplacez ces fichiers.
         [name-taken] Donnez un autre COMPOSE_PROJECT_NAME dans le fichier .env de l’un des deux.
@@ -1591,6 +1601,13 @@ lacks-room = pas de place pour l’image { $name }
 lacks-network = réseau Docker { $name } absent
 lacks-volume = volume Docker { $name } absent
 lacks-path = { $name } absent
+lacks-files = { $name } est vide ou n’est pas monté
+lacks-own-volume = les données du volume Docker { $name } sont sur un autre nœud
+lacks-new-compose = Compose 1 ne fonctionne plus à partir de Docker 26
+lacks-processors = un conteneur exige { $name } processeurs
+lacks-runtime = runtime { $name } inconnu de Docker
+lacks-gpu = aucun GPU pour le conteneur { $name }
+lacks-device = périphérique { $name } absent
 lacks-address = un port est publié sur { $name }, qui n’est pas son adresse
 lacks-other-docker-root = Docker n’utilise pas { $name }
 lacks-name = le projet de { $name } porte le même nom

@@ -79,6 +79,21 @@ codes! {
         NoVolume = "no-volume",
         /// A file or folder that the project reads is missing.
         NoPath = "no-path",
+        /// A folder that the project mounts has files or a disk elsewhere, or had them here, and is absent or bare. The
+        /// containers that mount it would wait for it.
+        NoData = "no-data",
+        /// The project has last written that Docker volume on another node. The containers that mount it would wait.
+        VolumeElsewhere = "volume-elsewhere",
+        /// Version 1 of Compose cannot replace containers with this node's Docker.
+        OldCompose = "old-compose",
+        /// A container asks for that many processors, and the node has fewer.
+        TooFewProcessors = "too-few-processors",
+        /// Docker does not have the runtime of that name.
+        NoRuntime = "no-runtime",
+        /// The Compose service of that name reserves a GPU, and the node has no driver or no toolkit for one.
+        NoGpu = "no-gpu",
+        /// A device of the project is missing.
+        NoDevice = "no-device",
         /// A symbolic link into a replicated folder is missing. `name` gives the link as `PATH -> TARGET`.
         NoSymlink = "no-symlink",
         /// The project publishes a port on the address in `name`, which is neither an address of the node nor a VIP.

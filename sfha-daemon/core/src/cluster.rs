@@ -321,6 +321,12 @@ impl Cluster {
         self.local.held.active()
     }
 
+    /// Whether a resource was moved to where it is, and no node has returned since.
+    #[must_use]
+    pub fn is_kept(&self, name: &str) -> bool {
+        self.grants.ledger.kept.contains(name)
+    }
+
     /// Whether the quorum device should prefer this node's side of a split: it has resources, or had them until the split.
     #[must_use]
     pub fn is_holder(&self) -> bool {

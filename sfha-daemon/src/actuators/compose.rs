@@ -36,8 +36,10 @@ use crate::storage::files;
 mod approval;
 mod data;
 mod docker_root;
+mod hardware;
 mod inputs;
 mod leftovers;
+mod managed;
 mod model;
 mod mounts;
 mod namesakes;
@@ -112,7 +114,8 @@ impl Project {
     /// Checks that the project can be added as a service. A node that lacks its files cannot tell, and accepts it.
     ///
     /// # Errors
-    /// `invalid-parameter`: Compose cannot read it, or it was started with options. `project-name-taken`.
+    /// `invalid-parameter`: Compose cannot read it, or it was started with options or by a manager.
+    /// `project-name-taken`.
     pub async fn check(&self) -> Result<(), Failure> {
         self.check_options().await?;
         let folder = PathBuf::from(&self.folder);
@@ -122,6 +125,12 @@ impl Project {
             return Ok(());
         }
         let model = self.confinable_model().await?;
+        if docker::info().await.is_ok_and(|it| model.is_too_old_for(&it)) {
+            // The next attempt has to look for a newer Compose.
+            self.forget(Note::Model);
+            return Err(invalid("folder", &self.folder, "project-old-compose"));
+        }
+        self.check_not_copied(&model).await?;
         match self.namesakes(&model).await {
             Ok(Namesakes::Clash(other)) => {
                 Err(Failure::new(ErrorCode::ProjectNameTaken).with("name", model.name()).with("path", other))
@@ -143,9 +152,7 @@ impl Project {
     /// Lists the devices of this node that the project uses, and Docker's socket if the project mounts it.
     pub async fn devices(&self) -> Vec<(LeftKind, String)> {
         let model = self.model().await.unwrap_or_default();
-        let devices = model.services().flat_map(|(_, it)| mounts::list(&it["devices"]));
-        let devices =
-            devices.filter_map(|it| it["source"].as_str().or_else(|| it.as_str()?.split(':').next()));
+        let devices = model.services().flat_map(|(_, it)| hardware::devices(it));
         let classify = |path: &str| match path {
             _ if path.ends_with("/docker.sock") => Some((LeftKind::DockerSocket, path.to_owned())),
             _ => path.starts_with("/dev/").then(|| (LeftKind::Device, path.to_owned())),
@@ -189,7 +196,11 @@ impl Project {
     }
 
     async fn checked_model(&self) -> Result<Model, Failure> {
-        self.model().await.map_err(|why| match why {
+        let model = self.model().await;
+        if matches!(model, Err(Unread::Invalid)) {
+            self.check_not_managed().await?;
+        }
+        model.map_err(|why| match why {
             Unread::Invalid => invalid("folder", &self.folder, "project"),
             Unread::NoCompose => invalid("folder", &self.folder, "no-compose"),
             Unread::TimedOut => invalid("folder", &self.folder, "project-slow"),

@@ -264,9 +264,25 @@ pub struct Info {
     pub docker_root_dir: String,
     #[serde(default)]
     driver_status: Value,
+    #[serde(default)]
+    server_version: String,
+    #[serde(default, rename = "NCPU")]
+    pub processors: Option<u32>,
+    #[serde(default)]
+    runtimes: Value,
 }
 
 impl Info {
+    /// The first number of Docker's version; 0 if it has none.
+    pub fn release(&self) -> u32 {
+        self.server_version.split('.').next().and_then(|it| it.parse().ok()).unwrap_or(0)
+    }
+
+    /// A name with dots is that of a shim of containerd, which Docker need not know.
+    pub fn lacks_runtime(&self, name: &str) -> bool {
+        !name.contains('.') && self.runtimes.as_object().is_some_and(|all| !all.contains_key(name))
+    }
+
     /// Whether Docker has systemd manage its control groups.
     pub fn uses_systemd(&self) -> bool {
         self.cgroup_driver == "systemd"

@@ -67,7 +67,11 @@ pub async fn follow(session: &Session, plan: &ProtectPlan) -> Result<Vec<Sentenc
 
 /// Whether a service runs, and only an operator can provide what other nodes still lack for it.
 fn is_settled(service: &ServiceStatus) -> bool {
-    let stays = |it: &Obstacle| it.is_expected() || matches!(it, Obstacle::LocalData | Obstacle::NoPath);
+    use Obstacle::{LocalData, NoData, NoDevice, NoGpu, NoPath, NoRuntime, OldCompose, TooFewProcessors};
+    let stays = |it: &Obstacle| {
+        it.is_expected()
+            || [LocalData, NoPath, NoData, OldCompose, TooFewProcessors, NoRuntime, NoGpu, NoDevice].contains(it)
+    };
     service.state == ServiceState::Active && service.not_ready.iter().all(|it| stays(&it.reason))
 }
 

@@ -194,6 +194,11 @@ impl Model {
         !self.document["name"].is_string()
     }
 
+    /// Version 1 replaces a container by a field of its image that Docker has dropped in version 26.
+    pub fn is_too_old_for(&self, docker: &crate::io::docker::Info) -> bool {
+        self.is_of_version_1() && docker.release() >= 26
+    }
+
     /// Docker's name for an entry of `volumes:`.
     pub fn volume_name(&self, key: &str) -> String {
         let usual = || format!("{}_{key}", self.name.trim_start_matches(['-', '_']));

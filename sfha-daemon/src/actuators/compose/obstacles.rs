@@ -10,7 +10,7 @@ use super::data::{self, Store};
 use super::model::Model;
 use super::mounts::{self, is_inside};
 use super::namesakes::Namesakes;
-use super::{Project, Version, docker_root, has_room_for, local_image};
+use super::{Project, Version, docker_root, hardware, has_room_for, local_image};
 use crate::io::docker::{self, Info};
 
 /// A reason, and what it is about.
@@ -39,7 +39,12 @@ impl Candidate<'_> {
             true => self.project.provide_networks(self.model, false).await?,
             false => None,
         };
-        let found = if let Some(found) = self.image().await? {
+        if self.model.is_too_old_for(self.info) {
+            return Ok(Some((Obstacle::OldCompose, None)));
+        }
+        let found = if let Some(found) = hardware::lack(self.model, self.info, |it| Path::new(it).exists()) {
+            Some(found)
+        } else if let Some(found) = self.image().await? {
             Some(found)
         } else if let Namesakes::Clash(other) = self.project.namesakes(self.model).await? {
             Some((Obstacle::NameTaken, other))

@@ -1,5 +1,5 @@
-//! Detects projects that were started with `-p`, `-f`, `--env-file` or variables of a shell. sfha passes none of these
-//! to Compose, so it would run such a project on other Docker volumes or with other settings.
+//! Detects projects that were started with `-p`, `-f`, `--env-file`, `--profile` or variables of a shell. sfha passes
+//! none of these to Compose, so it would run such a project on other Docker volumes, with other settings, or in part.
 
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
@@ -58,6 +58,9 @@ fn check(container: &Container, model: &Model) -> Result<(), Failure> {
     let wanted = inputs::variables(&String::from_utf8_lossy(&texts.join(&b'\n')));
     if wanted.iter().any(|(name, value)| variables.get(name) != Some(value)) {
         return Err(invalid("--env-file", used, "project-other-variables"));
+    }
+    if container.state.running && !model.has_service(container.service()) {
+        return Err(invalid("container", container.name.trim_start_matches('/'), "project-not-started"));
     }
     let changed = first_change(container, model).filter(|_| container.state.running);
     changed.map_or(Ok(()), |name| Err(invalid(container.service(), name, "project-other-value")))

@@ -80,6 +80,12 @@ pub async fn watch_projects(
             let mut watcher =
                 earlier.remove(&service.unit).unwrap_or(Watcher { project, read: None, info: None });
             let lack = watcher.look(name, service, &state, versions.get(name), &mut found, &mut needs).await;
+            if let (Ok(Some((Obstacle::OldCompose | Obstacle::NoRuntime, _))), Some(read)) =
+                (&lack, &mut watcher.read)
+            {
+                // The remedy changes no file of the project.
+                read.until = read.until.min(Instant::now() + RETRY_INTERVAL);
+            }
             found.lacks.extend(lack.unwrap_or(Some((Obstacle::NoDocker, None))).map(|it| (name.clone(), it)));
             watchers.insert(service.unit.clone(), watcher);
         }

@@ -76,7 +76,7 @@ const PICKY: &str = r#"mknod /dev/stick c 1 3; mkdir -p /etc/systemd/system/dock
 /// For each fault: the command that breaks the other server, the command that mends it, and what the report says.
 const FAULTS: [(&str, &str, &str); 5] = [
     ("systemd-run --unit squatter busybox httpd -f -p 443", "systemctl stop squatter", "in use"),
-    ("rm /dev/stick", "mknod /dev/stick c 1 3", "/dev/stick"),
+    ("rm /dev/stick; touch /dev/stick", "rm /dev/stick; mknod /dev/stick c 1 3", "/dev/stick"),
     ("rm /etc/picky/licence", "touch /etc/picky/licence", "picky has failed"),
     ("rm /etc/picky/key", "touch /etc/picky/key", "unhealthy"),
     ("rm /etc/picky/index.html", "touch /etc/picky/index.html", "health check"),
