@@ -1518,6 +1518,7 @@ col-name = NAME
 problem-no-interface = no usable interface
 not-ready = { $nodes } cannot take over { $names }: { $why }.
 not-ready-data = A takeover of { $names } by { $nodes } would leave behind { $data }.
+not-ready-absent = { $names } cannot start in full on { $nodes }: { $why }.
 not-ready-remedy = { $reason ->
         [no-docker] Install Docker there, or start it: systemctl restart docker
         [no-project] { $name ->
@@ -2860,8 +2861,8 @@ protect-plan-critical = If { $names } keeps failing, all projects move. Any othe
 protect-plan-slow = The pause of { $names } lasts as long as a whole copy, because the file system does not show each change.
 protect-skipped = { $path } is not protected. { $why }
 protect-left = { $kind ->
-        [data] sfha cannot replicate a whole disk or a folder of the system: { $names }. If the project may run without these files on another node, use --exclude.
-        [excluded] Each node keeps its own files in: { $names }.
+        [data] sfha cannot replicate a whole disk or a folder of the system: { $names }. Provide it on the other servers, where its containers wait for it, and use --exclude.
+        [excluded] Each node keeps its own files in: { $names }. A container waits where its folder is empty.
         [read-only] These paths are only read, and are not replicated. Copy them to the other servers: { $names }.
         [device] The other servers need these devices, too: { $names }.
         [docker-socket] What a container creates through Docker's socket stays behind: { $names }.
@@ -3907,7 +3908,7 @@ plan-unlogged = These unlogged tables will be emptied, now and at each restart o
     To keep one, first run: ALTER TABLE … SET LOGGED
 plan-lenders = { $name } uses folders that are replicated with { $names }. It only runs while these services run, and on their node.
 plan-not-replicable = { $name } writes to { $names }, which sfha cannot replicate: a disk of its own, or a folder of the system. If the project may run without these files on another node, use --exclude.
-plan-local-data = This data stays on one node, so a takeover would start without it: { $names }
+plan-local-data = This data stays on one node, so the project would wait for that node after a failure: { $names }
     Use --replicate, or shared storage. If that is meant, use --local-data, or “local_data: true” in config.yml.
 plan-local-data-meant = Each node has its own: { $names }
 plan-exposed = A container can change the project's files through { $path }, and so become root. sfha only runs such changes after “service restart” or “service start”: read the files first, or mount them read-only.
@@ -3927,6 +3928,7 @@ done-released = The last primary runs as a plain server. The replicas are stoppe
 concern-releasing = { $name } was removed, but its data is not handed back yet on { $nodes }.
 releasing-failed = On { $node }: { $problem }. The cluster keeps trying.
 done-resumed = The project now runs on { $node } without sfha, with its own restart policies.
+released-anonymous = The files of an anonymous volume are in the Docker volume { $name } ({ $folder }). The Compose file does not name it, so a new container would start without them. Before “docker compose down”, or a start on another node, declare it in that file with “name: { $name }”, and mount it in place of the anonymous volume.
 released-start = The application is stopped. To start it without sfha, type on { $node ->
         [no-value] its last primary
        *[other] { $node }

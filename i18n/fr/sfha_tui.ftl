@@ -1531,6 +1531,7 @@ col-name = NOM
 problem-no-interface = aucune interface utilisable
 not-ready = Reprise de { $names } impossible sur { $nodes } : { $why }.
 not-ready-data = Une reprise de { $names } par { $nodes } se ferait sans { $data }.
+not-ready-absent = Démarrage complet de { $names } impossible sur { $nodes } : { $why }.
 not-ready-remedy = { $reason ->
         [no-docker] Installez-y Docker, ou démarrez-le : systemctl restart docker
         [no-project] { $name ->
@@ -2877,8 +2878,8 @@ protect-plan-critical = Si { $names } échoue à répétition, tous les projets 
 protect-plan-slow = La pause de { $names } dure autant qu’une copie complète, car le système de fichiers ne signale pas chaque modification.
 protect-skipped = { $path } n’est pas protégé. { $why }
 protect-left = { $kind ->
-        [data] sfha ne réplique ni un disque entier ni un dossier système : { $names }. Si le projet peut tourner sans ces fichiers sur un autre nœud, utilisez --exclude.
-        [excluded] Chaque nœud garde ses propres fichiers dans : { $names }.
+        [data] sfha ne réplique ni un disque entier ni un dossier système : { $names }. Fournissez-le sur les autres serveurs, où ses conteneurs l’attendent, puis utilisez --exclude.
+        [excluded] Chaque nœud garde ses propres fichiers dans : { $names }. Un conteneur attend si son dossier y est vide.
         [read-only] Ces chemins, seulement lus, ne sont pas répliqués. Copiez-les sur les autres serveurs : { $names }.
         [device] Les autres serveurs doivent aussi avoir ces périphériques : { $names }.
         [docker-socket] Ce qu’un conteneur crée par le socket de Docker ne bascule pas : { $names }.
@@ -3925,7 +3926,7 @@ plan-unlogged = Ces tables non journalisées seront vidées, maintenant et à ch
     Pour en conserver une, lancez d’abord : ALTER TABLE … SET LOGGED
 plan-lenders = { $name } utilise des dossiers répliqués avec { $names }. Il ne tourne que si ces services tournent, et sur leur nœud.
 plan-not-replicable = { $name } écrit dans { $names }, que sfha ne peut pas répliquer (disque distinct ou dossier système). Si le projet peut tourner sans ces fichiers sur un autre nœud, utilisez --exclude.
-plan-local-data = Ces données restent sur un seul nœud ; une reprise se ferait sans elles : { $names }
+plan-local-data = Ces données restent sur un seul nœud ; après une panne, le projet attendrait ce nœud : { $names }
     Utilisez --replicate, ou un stockage partagé. Si c’est voulu : --local-data, ou local_data à true dans config.yml.
 plan-local-data-meant = Données propres à chaque nœud : { $names }
 plan-exposed = Un conteneur peut modifier les fichiers du projet via { $path }, et ainsi devenir root. sfha n’applique ces modifications qu’après « service restart » ou « service start » : relisez les fichiers avant, ou montez-les en lecture seule.
@@ -3945,6 +3946,7 @@ done-released = Le dernier primaire tourne en serveur autonome. Les réplicas so
 concern-releasing = { $name } a été retiré, mais ses données ne sont pas encore restituées sur { $nodes }.
 releasing-failed = Sur { $node } : { $problem }. Le cluster continue d’essayer.
 done-resumed = Le projet tourne désormais sur { $node } sans sfha, avec ses propres règles de redémarrage.
+released-anonymous = Les fichiers d’un volume anonyme sont dans le volume Docker { $name } ({ $folder }). Le fichier Compose ne le nomme pas : un nouveau conteneur démarrerait sans eux. Avant « docker compose down » ou un démarrage sur un autre nœud, déclarez-le dans ce fichier avec « name: { $name } », et montez-le à la place du volume anonyme.
 released-start = L’application est arrêtée. Pour la démarrer sans sfha, tapez sur { $node ->
         [no-value] son dernier primaire
        *[other] { $node }

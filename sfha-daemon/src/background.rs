@@ -8,6 +8,7 @@ pub mod endpoint;
 pub mod expiry;
 pub mod fencing_test;
 pub mod holder;
+pub mod homing;
 pub mod latency;
 pub mod links;
 pub mod members;

@@ -2,6 +2,7 @@
 
 pub(crate) mod alerts;
 pub mod api;
+pub mod books;
 pub mod channel;
 pub mod client;
 pub mod images;

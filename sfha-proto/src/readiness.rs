@@ -79,8 +79,7 @@ codes! {
         NoVolume = "no-volume",
         /// A file or folder that the project reads is missing.
         NoPath = "no-path",
-        /// A folder that the project mounts has files or a disk elsewhere, or had them here, and is absent or bare. The
-        /// containers that mount it would wait for it.
+        /// A folder of the project is empty or not mounted, so its containers would wait for their data.
         NoData = "no-data",
         /// The project has last written that Docker volume on another node. The containers that mount it would wait.
         VolumeElsewhere = "volume-elsewhere",

@@ -120,6 +120,8 @@ fn prepare(node: &Node) -> Result<()> {
         fs::copy(program, node.disk().join("root/compose"))?;
         node.sh("install -D /root/compose /usr/local/lib/docker/cli-plugins/docker-compose")?;
     }
+    // Only the first server has this disk, and only until it reboots.
+    node.write_file("/mnt/films/.sfha-accept", "")?;
     let settings = json!({
         "insecure-registries": [REGISTRY],
         "data-root": format!("{PLAIN_FOLDER}/docker{}", node.index()),

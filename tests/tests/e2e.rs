@@ -5,6 +5,8 @@
 
 #[path = "e2e/absence.rs"]
 mod absence;
+#[path = "e2e/absent_data.rs"]
+mod absent_data;
 #[path = "e2e/addresses.rs"]
 mod addresses;
 #[path = "e2e/alerts.rs"]

@@ -33,6 +33,7 @@ use crate::io::ownership::writable_by_others;
 use crate::io::systemd::Systemd;
 use crate::storage::files;
 
+mod absence;
 mod approval;
 mod data;
 mod docker_root;
@@ -59,6 +60,7 @@ mod version;
 mod watched;
 mod yaml;
 
+pub use absence::{Books, Places, Shared};
 pub use data::Data;
 use inputs::Inputs;
 pub(crate) use inputs::{content, variables};

@@ -4,7 +4,6 @@
 use sfha_config::settings;
 use sfha_core::config::replicas::{Driver, Replicas};
 use sfha_core::config::resources::{HealthCheck, Service};
-use sfha_core::config::volume::is_inside;
 use sfha_core::config::{compose, ocf};
 use sfha_core::refusal::invalid;
 use sfha_core::state::Node;
@@ -39,11 +38,11 @@ pub async fn plan(
     if let Some(asked) = &params.replicate {
         let mut folders = Vec::new();
         if let Some(project) = Project::of(&service.unit) {
-            let Data { paths, of_node, mounts, .. } = project.data().await?;
+            let Data { paths, unmovable, mounts, .. } = project.data().await?;
             let excluded = params.settings.exclude.as_deref().unwrap_or_default();
             let limits = Limits { state, mounts: &mounts, excluded };
             (folders, found.local_data) = (limits.folders(&paths), limits.left_behind(&paths));
-            found.local_data.extend(of_node.into_iter().filter(|it| !is_inside(it, excluded)));
+            found.local_data.extend(unmovable);
             found.lenders.extend(state.lenders(&paths).map(|(lender, _)| lender.clone()));
             params.settings.with.get_or_insert_default().extend(found.lenders.clone());
         }

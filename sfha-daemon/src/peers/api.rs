@@ -20,6 +20,7 @@ use tokio::net::{TcpStream, UnixStream};
 use tracing::{info, warn};
 use zeroize::Zeroizing;
 
+use crate::actuators::compose::Books;
 use crate::background::latency;
 use crate::clock::unix_now;
 use crate::engine::author::{Operator, on_behalf_of};
@@ -63,6 +64,8 @@ pub enum Request {
     },
     /// The answer is the versions of the Compose projects that run there.
     Projects,
+    /// The answer is what the node knows of the data that Compose projects have outside their replicated folders.
+    Books,
     /// The answer is the node's book of incidents.
     Incidents,
     /// The sender's book has changed. The answer is empty.
@@ -192,6 +195,7 @@ impl Service for Api {
                 encode(&on_behalf_of(by.map(Operator::from), self.rotate_key(step)).await)
             }
             Request::Projects => encode(&Ok(super::projects::running(&self.core.state()))),
+            Request::Books => encode(&Ok(Books::shared(&self.core.state()))),
             Request::Incidents => encode(&Ok(&*self.incidents.borrow())),
             Request::MergeIncidents => {
                 // Merge in a task of its own:
@@ -356,6 +360,7 @@ pub(super) fn authorise(
         }
         Request::State
         | Request::Projects
+        | Request::Books
         | Request::Incidents
         | Request::MergeIncidents
         | Request::TestAlert { .. }

@@ -16,7 +16,7 @@ use tokio::time::Instant;
 use tracing::debug;
 use zeroize::Zeroizing;
 
-use crate::actuators::compose::Versions;
+use crate::actuators::compose::{Shared, Versions};
 use crate::error::describe;
 use crate::io::wireguard::{PrivateKey, PublicKey};
 use crate::peers::api::{Admission, JoinRequest, Request};
@@ -193,6 +193,14 @@ impl Connection {
         match self {
             Self::Channel(mut channel) => ask(&mut channel, &Request::Projects, deadline).await,
             Self::Http(_) => Ok(Versions::new()),
+        }
+    }
+
+    /// Reads what the node knows of the unreplicated data of the Compose projects.
+    pub(super) async fn books(self, deadline: Instant) -> Result<Shared, Failure> {
+        match self {
+            Self::Channel(mut channel) => ask(&mut channel, &Request::Books, deadline).await,
+            Self::Http(_) => Ok(Shared::new()),
         }
     }
 

@@ -98,6 +98,8 @@ impl Paths {
         alerts: lib / "alerts.json",
         /// When each service last ran well on this node.
         proofs: lib / "proofs.json",
+        /// Where the Compose projects have the data that is not replicated.
+        project_data: lib / "project-data.json",
         /// The nodes that were last seen running a release with leases.
         upgraded: lib / "upgraded.json",
         /// This node was restored from a backup, and its disk does not count yet.

@@ -57,7 +57,7 @@ pub async fn run(session: &Session, name: &str) -> Result<Vec<Sentence>, Problem
                 wait_released(session, &params, has_volume),
                 wait_resumed(session, &service)
             )?;
-            lines.extend(released.into_iter().chain(resumed));
+            lines.extend(released.into_iter().chain(resumed).chain(anonymous_volumes(&service)));
         }
         Some(service) if service.in_sync.is_some() => lines.extend(finish(session, &service).await?),
         _ => {}
@@ -131,7 +131,16 @@ async fn finish(session: &Session, service: &ServiceStatus) -> Result<Vec<Senten
     let (params, has_volume) = (NameParams { name: service.name.clone() }, !service.folders.is_empty());
     let released = wait_released(session, &params, has_volume).await?;
     let has_application = has_volume && !service.unit.starts_with(FOLDER_UNIT);
-    Ok(released.into_iter().chain(has_application.then(|| (Tone::Plain, how_to_start(service)))).collect())
+    let start = has_application.then(|| (Tone::Plain, how_to_start(service)));
+    Ok(released.into_iter().chain(start).chain(anonymous_volumes(service)).collect())
+}
+
+/// Names the Docker volumes that sfha has put in the place of anonymous ones. Compose alone does not find them.
+fn anonymous_volumes(service: &ServiceStatus) -> impl Iterator<Item = Sentence> {
+    service.folders.iter().filter_map(|folder| {
+        let name = folder.strip_suffix("/_data")?.rsplit('/').next().filter(|it| it.contains("_sfha_"))?;
+        Some((Tone::Warn, t!("released-anonymous", name = visible(name), folder = visible(folder))))
+    })
 }
 
 /// Waits until the reachable nodes have handed the data back. There is no time limit while one of them copies files.

@@ -70,7 +70,8 @@ fn is_settled(service: &ServiceStatus) -> bool {
     use Obstacle::{LocalData, NoData, NoDevice, NoGpu, NoPath, NoRuntime, OldCompose, TooFewProcessors};
     let stays = |it: &Obstacle| {
         it.is_expected()
-            || [LocalData, NoPath, NoData, OldCompose, TooFewProcessors, NoRuntime, NoGpu, NoDevice].contains(it)
+            || [LocalData, NoPath, NoData, OldCompose, TooFewProcessors, NoRuntime, NoGpu, NoDevice]
+                .contains(it)
     };
     service.state == ServiceState::Active && service.not_ready.iter().all(|it| stays(&it.reason))
 }

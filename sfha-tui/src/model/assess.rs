@@ -428,6 +428,8 @@ fn next_failure(status: &ClusterStatus, found: &mut Vec<Concern>) {
             | Obstacle::NoGateway
             | Obstacle::NoGuard
             | Obstacle::LocalData
+            | Obstacle::NoData
+            | Obstacle::VolumeElsewhere
             | Obstacle::OtherSettings
             | Obstacle::TooFewNodes => true,
             // These obstacles have concerns of their own.

@@ -31,6 +31,25 @@ const OF_THE_NODE: [&str; 11] = [
     "/var/tmp",
 ];
 
+/// Monitoring reads these, and all that is in them. Each node has its own, and Docker's folder is one of them.
+const DESCRIBING_THE_NODE: [&str; 15] = [
+    "/boot",
+    "/etc/hostname",
+    "/etc/machine-id",
+    "/etc/os-release",
+    "/usr/lib/modules",
+    "/usr/lib/os-release",
+    "/usr/share/zoneinfo",
+    "/var/lib/containerd",
+    "/var/lib/dbus",
+    "/var/lib/docker",
+    "/var/log/auth.log",
+    "/var/log/journal",
+    "/var/log/kern.log",
+    "/var/log/messages",
+    "/var/log/syslog",
+];
+
 /// Where a project keeps its data on this node, and what else it uses there.
 #[derive(Debug)]
 pub struct Data {
@@ -39,8 +58,10 @@ pub struct Data {
     /// For each path that replaces an anonymous Docker volume, the folder in which that Docker volume
     /// still has the data.
     pub origins: BTreeMap<String, String>,
-    /// The places that the project writes to and that cannot be replicated in a volume.
+    /// The mounted paths that belong to the node. They need no step, but may be excluded.
     pub of_node: Vec<String>,
+    /// The anonymous volumes that no folder can replace.
+    pub unmovable: Vec<String>,
     /// Where the host has mounted disks and shares.
     pub mounts: Vec<String>,
     /// The containers of other projects whose network, processes or Docker volumes this project uses.
@@ -88,17 +109,14 @@ impl Project {
 
     async fn data_of(&self, model: &Model) -> io::Result<Data> {
         let (info, containers) = (docker::info().await?, docker::containers_of_name(model.name()).await?);
-        let all_volumes = format!("{}/volumes", info.docker_root_dir);
-        let stays = |path: &String| is_of_node(path) || Path::new(&all_volumes).starts_with(path);
         let stores = stores(model, &info, &[]).await?;
         let origin = |it: &Store| Some((it.path.clone()?, it.kind.unnamed(&containers).next()?.1.to_owned()));
-        let mut paths = self.paths(model, &info, &stores).await?;
-        let mut of_node = Vec::from_iter(paths.written.extract_if(.., |it| stays(it)));
-        of_node.extend(left_behind(stores.iter().filter(|it| it.path.is_none()), &[], &[]));
+        let sources = model.mounts().filter_map(|it| it.source);
         Ok(Data {
-            paths,
+            paths: self.paths(model, &info, &stores).await?,
             origins: stores.iter().filter_map(origin).collect(),
-            of_node,
+            of_node: sources.filter(|it| is_of_node(it, &info.docker_root_dir)).map(str::to_owned).collect(),
+            unmovable: left_behind(stores.iter().filter(|it| it.path.is_none()), &[], &[]),
             mounts: mounts::of_host(),
             joined: &model.joined_containers() - &model.containers(),
         })
@@ -110,13 +128,14 @@ impl Project {
             false => info.folder_of_volume(&model.volume_name(source)),
         };
         let (folder, read) = (self.folder.clone(), Vec::from_iter(model.read_sources().map(path_of)));
-        let written = stores.iter().filter_map(|it| it.path.clone()).collect();
+        let (written, root) =
+            (stores.iter().filter_map(|it| it.path.clone()).collect(), info.docker_root_dir.clone());
         let resolve = move || {
             let table = mounts::table();
             let read = read
                 .iter()
                 .filter_map(|it| mounts::local_path(it, &table))
-                .filter(|it| !is_of_node(it))
+                .filter(|it| !is_of_node(it, &root))
                 .collect();
             Paths { folder: mounts::resolved(&folder), written, read }
         };
@@ -124,8 +143,31 @@ impl Project {
     }
 }
 
-pub fn is_of_node(path: &str) -> bool {
+/// Whether a path belongs to the node, so that it is neither copied nor missed. `docker_root` is Docker's folder.
+pub fn is_of_node(path: &str, docker_root: &str) -> bool {
+    let path = Path::new(path);
+    let is_in_volume = [docker_root, "/var/lib/docker"]
+        .iter()
+        .any(|root| path.strip_prefix(Path::new(root).join("volumes")).is_ok_and(|it| it.iter().count() > 0));
     OF_THE_NODE.iter().any(|it| Path::new(it).starts_with(path))
+        || (DESCRIBING_THE_NODE.iter().chain([&docker_root]).any(|it| path.starts_with(it)) && !is_in_volume)
+}
+
+/// Whether a project may miss files at a path. A boot empties the folders for temporary files.
+pub fn may_hold_data(path: &str, docker_root: &str) -> bool {
+    let is_temporary = ["/tmp", "/var/tmp"].iter().any(|it| Path::new(path).starts_with(it));
+    !is_of_node(path, docker_root) && !mounts::is_of_host(path.as_ref()) && !is_temporary
+}
+
+impl Store {
+    /// The service and the target of an anonymous volume, and the folder that has its files.
+    pub fn anonymous<'a>(&'a self, containers: &'a [Container]) -> Option<(&'a str, &'a str, &'a str)> {
+        let (Kind::Anonymous { service, target, .. }, Some(named)) = (&self.kind, &self.path) else {
+            return None;
+        };
+        let unnamed = self.kind.unnamed(containers).next().filter(|_| !Path::new(named).is_dir());
+        Some((service, target, unnamed.map_or(named, |(_, folder)| folder)))
+    }
 }
 
 impl Kind {
@@ -180,6 +222,7 @@ pub async fn stores(model: &Model, info: &Info, replicated: &[String]) -> io::Re
         }
     }
     let links = docker_root::missing_links(model, info, replicated).await?;
+    let root = info.docker_root_dir.clone();
     let resolve = move || {
         let table = mounts::table();
         let real = |path: String| {
@@ -187,7 +230,10 @@ pub async fn stores(model: &Model, info: &Info, replicated: &[String]) -> io::Re
             mounts::resolved(link.map_or(&path, |it| &it.replicated))
         };
         let local = |Store { kind, path }| match kind {
-            Kind::Bind { .. } => Some(Store { path: Some(mounts::local_path(&path?, &table)?), kind }),
+            Kind::Bind { .. } => {
+                let real = mounts::local_path(&path?, &table).filter(|it| !is_of_node(it, &root))?;
+                Some(Store { path: Some(real), kind })
+            }
             _ => Some(Store { path: path.map(real), kind }),
         };
         all.into_iter().filter_map(local).collect()
@@ -240,7 +286,7 @@ pub fn anonymous_in<'a>(model: &'a Model, folder: &str) -> Option<(&'a String, S
 }
 
 /// Docker keeps a volume as it was created, whatever the file says by now.
-async fn storage(model: &Model, key: &str) -> io::Result<Storage> {
+pub async fn storage(model: &Model, key: &str) -> io::Result<Storage> {
     Ok(match docker::volume(&model.volume_name(key)).await? {
         Some(volume) => storage_of(&volume["Driver"], &volume["Options"]),
         None => storage_of(&model.volume(key)["driver"], &model.volume(key)["driver_opts"]),
@@ -341,6 +387,17 @@ mod tests {
             assert_eq!(anonymous_in(&model, &folder), Some((&service.into(), target.into())));
         }
         assert_eq!(anonymous_in(&model, "/d/volumes/_db/_data"), None);
+    }
+
+    #[test]
+    fn what_monitoring_mounts_belongs_to_the_node_but_a_docker_volume_does_not() {
+        let of_node = "/ /etc /etc/machine-id /var/log /var/log/journal/a /var/lib/docker /var/lib/docker/containers \
+                       /data/docker /data/docker/volumes";
+        let data =
+            "/data /etc/nginx /var/log/nginx /var/lib/docker/volumes/a/_data /data/docker/volumes/a /srv";
+        for (paths, expected) in [(of_node, true), (data, false)] {
+            paths.split(' ').for_each(|it| assert_eq!(is_of_node(it, "/data/docker"), expected, "{it}"));
+        }
     }
 
     #[test]

@@ -48,7 +48,8 @@ fn lacks_gpu(service: &Value, exists: &impl Fn(&str) -> bool) -> bool {
     let reserved = list(&service["deploy"]["resources"]["reservations"]["devices"])
         .filter(|it| it["driver"] == "nvidia" || list(&it["capabilities"]).any(|it| it == "gpu"));
     let has_nvidia = || {
-        let is_installed = |tool| ["/usr/bin", "/usr/local/bin"].iter().any(|it| exists(&format!("{it}/{tool}")));
+        let is_installed =
+            |tool| ["/usr/bin", "/usr/local/bin"].iter().any(|it| exists(&format!("{it}/{tool}")));
         exists("/proc/driver/nvidia") && NVIDIA_TOOLS.into_iter().any(is_installed)
     };
     let has_amd = || exists("/dev/kfd");
@@ -95,14 +96,20 @@ mod tests {
         ] {
             let model = Model::of(json!({"services": {"web": service}}));
             let found = lack(&model, &info("20.10"), |path| paths.split(' ').any(|it| it == path));
-            assert_eq!(found.map(|(why, name)| format!("{why} {name}")).unwrap_or_default(), expected, "{service}");
+            assert_eq!(
+                found.map(|(why, name)| format!("{why} {name}")).unwrap_or_default(),
+                expected,
+                "{service}"
+            );
         }
     }
 
     #[test]
     fn only_version_1_of_compose_is_too_old_and_only_from_docker_26() {
         let (old, new) = (Model::of(json!({})), Model::of(json!({"name": "wiki"})));
-        for (version, is_refused) in [("20.10.24+dfsg1", false), ("25.0.5", false), ("26.1.5", true), ("dev", false)] {
+        for (version, is_refused) in
+            [("20.10.24+dfsg1", false), ("25.0.5", false), ("26.1.5", true), ("dev", false)]
+        {
             assert_eq!(old.is_too_old_for(&info(version)), is_refused, "{version}");
             assert!(!new.is_too_old_for(&info(version)));
         }

@@ -19,7 +19,8 @@ impl Project {
     pub(super) async fn check_not_managed(&self) -> Result<(), Failure> {
         let mut all = docker::containers(&self.folder).await.unwrap_or_default();
         all.retain(|it| it.state.running && !self.has_created(it));
-        files::off_loop(move || all.iter().find(|it| lacks_files(it)).map_or(Ok(()), |it| Err(refusal(it)))).await
+        files::off_loop(move || all.iter().find(|it| lacks_files(it)).map_or(Ok(()), |it| Err(refusal(it))))
+            .await
     }
 
     /// Refuses a copy of a stack that is still in its manager's hands.
@@ -55,13 +56,15 @@ fn refusal(container: &Container) -> Failure {
 fn lacks_files(container: &Container) -> bool {
     let folder = Path::new(container.folder());
     let mut used = container.label("com.docker.compose.project.config_files").split(',');
-    !used.any(|it| folder.join(it).is_file()) && !inputs::project_files(folder).iter().any(|it| inputs::is_usual(it))
+    !used.any(|it| folder.join(it).is_file())
+        && !inputs::project_files(folder).iter().any(|it| inputs::is_usual(it))
 }
 
 /// Whether the project has the services and images of a `stack`, but would not use one of its Docker volumes.
 fn is_twin(stack: &[Container], model: &Model) -> bool {
     let is_unused = |name: &String| model.section("volumes").all(|(key, _)| model.volume_name(key) != *name);
-    let mut volumes = stack.iter().flat_map(|it| it.mounts.iter().flatten()).filter_map(|it| it.name.as_ref());
+    let mut volumes =
+        stack.iter().flat_map(|it| it.mounts.iter().flatten()).filter_map(|it| it.name.as_ref());
     stack.iter().all(|it| model.has_service(it.service()) && model.image_of(it.service()) == it.image_name())
         && volumes.any(is_unused)
 }

@@ -92,19 +92,61 @@ pub fn table() -> String {
     String::from_utf8_lossy(&fs::read("/proc/self/mounts").unwrap_or_default()).into_owned()
 }
 
-/// Lists the host's mount points, except the folders of volumes. They are read from process 1, because the daemon's
-/// sandbox has more mounts than the host.
+/// A line of `mountinfo`.
+pub struct HostMount {
+    /// The numbers of the mount and of its device.
+    pub id: String,
+    pub point: PathBuf,
+    /// The type of its file system.
+    pub kind: String,
+    device: String,
+    /// It is a replicated folder.
+    is_of_volume: bool,
+}
+
+impl HostMount {
+    pub fn read(line: &str) -> Option<Self> {
+        let (own, system) = line.split_once(" - ")?;
+        let ([id, _, number, root, point, ..], [kind, device, ..]) =
+            (&Vec::from_iter(own.split(' '))[..], &Vec::from_iter(system.split(' '))[..])
+        else {
+            return None;
+        };
+        Some(Self {
+            id: format!("{id} {number}"),
+            point: point.replace("\\040", " ").into(),
+            kind: (*kind).to_owned(),
+            device: (*device).to_owned(),
+            is_of_volume: *kind == "btrfs" && device.starts_with("/dev/loop") && *root != "/",
+        })
+    }
+
+    pub fn is_share(&self) -> bool {
+        !is_local_kind(&self.device, &self.kind)
+    }
+
+    /// Whether it may be a disk or a share of the owner, and not a mount that comes and goes with a program.
+    pub fn holds_files(&self) -> bool {
+        !self.is_of_volume
+            && !["overlay", "nsfs", "squashfs"].contains(&self.kind.as_str())
+            && !self.point.iter().any(|it| it == ".zfs")
+    }
+}
+
+/// The host's mounts. They are read from process 1, because the daemon's sandbox has more mounts than the host.
+pub fn on_host() -> Vec<HostMount> {
+    let table = fs::read("/proc/1/mountinfo").unwrap_or_default();
+    String::from_utf8_lossy(&table).lines().filter_map(HostMount::read).collect()
+}
+
+/// Lists the host's mount points, except the folders of volumes.
 pub fn of_host() -> Vec<String> {
-    let point = |line: &str| {
-        let mut fields = line.split(' ').skip(3);
-        let (root, point) = (fields.next()?, fields.next()?);
-        let is_of_volume = line.contains(" - btrfs /dev/loop") && root != "/";
-        (!is_of_volume).then(|| point.replace("\\040", " "))
-    };
-    String::from_utf8_lossy(&fs::read("/proc/1/mountinfo").unwrap_or_default())
-        .lines()
-        .filter_map(point)
-        .collect()
+    on_host().iter().filter(|it| !it.is_of_volume).map(|it| it.point.display().to_string()).collect()
+}
+
+/// Whether projects mount that path to reach their host, and not for data.
+pub fn is_of_host(path: &Path) -> bool {
+    OF_THE_HOST.iter().any(|start| path.starts_with(start)) && !path.starts_with("/run/media")
 }
 
 /// The real path of a folder or plain file on this node's own disks. It need not exist.
@@ -134,7 +176,7 @@ fn is_local(path: &Path, mounts: &str) -> bool {
     });
     // Of several on one folder, the last one counts.
     let innermost = containing.max_by_key(|(depth, _)| *depth);
-    innermost.is_none_or(|(_, is_local)| is_local) && !OF_THE_HOST.iter().any(|start| path.starts_with(start))
+    innermost.is_none_or(|(_, is_local)| is_local) && !is_of_host(path)
 }
 
 #[cfg(test)]

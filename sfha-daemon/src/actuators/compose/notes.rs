@@ -32,6 +32,8 @@ pub enum Note {
     Passed,
     /// The digest of the model that an operator has approved for the next start.
     Approved,
+    /// Where the project has its unreplicated data, for [the rule](super::absence) that keeps it from starting without.
+    Book,
     /// Why the last run has failed.
     Failure,
 }

@@ -29,6 +29,8 @@ pub struct Candidate<'a> {
     pub follows: bool,
     /// What another node runs, or ran last.
     pub wanted: Option<&'a Version>,
+    /// The data that its containers would wait for.
+    pub absent: Option<(Obstacle, String)>,
 }
 
 impl Candidate<'_> {
@@ -58,6 +60,8 @@ impl Candidate<'_> {
             Some(found)
         } else if let Some(path) = self.missing_path().await? {
             Some((Obstacle::NoPath, path))
+        } else if let Some(found) = self.absent.clone() {
+            Some(found)
         } else if let Some(address) = self.foreign_address() {
             Some((Obstacle::NoAddress, address.to_string()))
         } else {
@@ -125,6 +129,7 @@ impl Candidate<'_> {
             .model
             .read_sources()
             .filter(|it| it.starts_with('/') && !is_inside(it, &provided))
+            .filter(|it| !data::is_of_node(it, &self.info.docker_root_dir))
             .map(|it| it.replace("$$", "$"))
             .collect();
         let find = move || {

@@ -60,7 +60,7 @@ fn data_of(folder: &str, service: &str, mount: &Mount<'_>, table: &str) -> Optio
         Some("") => None,
         Some(path) if path.starts_with(['/', '.']) => {
             mounts::local_path(Path::new(folder).join(path).to_str()?, table)
-                .filter(|it| !data::is_of_node(it))
+                .filter(|it| !data::is_of_node(it, "/var/lib/docker"))
         }
         // The colon of `${NAME:-DEFAULT}` has ended it.
         Some(start) if start.contains("${") && !start.contains('}') => Some(format!("{start}}}")),

@@ -12,6 +12,7 @@ use sfha_proto::readiness::{MissingTie, Obstacle};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
+use super::absence::{Books, Places};
 use super::inputs::Inputs;
 use super::model::{Model, Unread};
 use super::notes::{Note, Problems};
@@ -58,7 +59,8 @@ struct Read {
 struct Watcher {
     project: Project,
     read: Option<Read>,
-
+    books: Books,
+    places: Places,
     /// Kept while Docker answers, until the next read.
     info: Option<Info>,
 }
@@ -67,6 +69,7 @@ struct Watcher {
 pub async fn watch_projects(
     mut states: watch::Receiver<Arc<ClusterState>>,
     mut wanted: watch::Receiver<Versions>,
+    books: Books,
     findings: watch::Sender<Findings>,
 ) {
     let mut watchers: BTreeMap<String, Watcher> = BTreeMap::new();
@@ -74,11 +77,17 @@ pub async fn watch_projects(
         let state = Arc::clone(&states.borrow_and_update());
         let versions = wanted.borrow_and_update().clone();
         let (mut found, mut earlier) = (Findings::default(), std::mem::take(&mut watchers));
-        let mut needs = BTreeMap::new();
+        let (mut needs, started) = (BTreeMap::new(), started_projects(&state));
         for (name, service) in &state.services {
             let Some(project) = Project::of(&service.unit) else { continue };
-            let mut watcher =
-                earlier.remove(&service.unit).unwrap_or(Watcher { project, read: None, info: None });
+            let new = || Watcher {
+                project,
+                read: None,
+                books: books.clone(),
+                places: Places::default(),
+                info: None,
+            };
+            let mut watcher = earlier.remove(&service.unit).unwrap_or_else(new);
             let lack = watcher.look(name, service, &state, versions.get(name), &mut found, &mut needs).await;
             if let (Ok(Some((Obstacle::OldCompose | Obstacle::NoRuntime, _))), Some(read)) =
                 (&lack, &mut watcher.read)
@@ -101,7 +110,7 @@ pub async fn watch_projects(
         tokio::select! {
             changed = states.changed() => if changed.is_err() { return },
             Ok(()) = wanted.changed() => {}
-            _ = tokio::time::timeout(INTERVAL, watch_containers(&state, &findings)), if !watchers.is_empty() => {}
+            _ = tokio::time::timeout(INTERVAL, watch_containers(&state, &started, &findings)), if !watchers.is_empty() => {}
         }
     }
 }
@@ -113,8 +122,14 @@ fn container_problems(state: &ClusterState) -> BTreeMap<String, Problems> {
     state.services.iter().filter_map(noted).filter(|(_, it)| !it.is_empty()).collect()
 }
 
-async fn watch_containers(state: &ClusterState, findings: &watch::Sender<Findings>) {
-    loop {
+fn started_projects(state: &ClusterState) -> Vec<&String> {
+    let is_started = |it: &Service| Project::of(&it.unit).is_some_and(|it| it.running_version().is_some());
+    state.services.iter().filter(|(_, it)| is_started(it)).map(|(name, _)| name).collect()
+}
+
+/// Returns when a project has started or stopped, so that the other nodes soon learn where its data is.
+async fn watch_containers(state: &ClusterState, started: &[&String], findings: &watch::Sender<Findings>) {
+    while started_projects(state) == started {
         tokio::time::sleep(CONTAINER_INTERVAL).await;
         let now = container_problems(state);
         findings.send_if_modified(|it| std::mem::replace(&mut it.containers, now) != it.containers);
@@ -136,8 +151,19 @@ impl Watcher {
         found: &mut Findings,
         needs: &mut BTreeMap<String, Needs>,
     ) -> io::Result<Option<Lack>> {
-        docker::ping().await.inspect_err(|_| self.info = None)?;
+        let Some(terms) = self.books.terms(state, name) else { return Ok(None) };
+        if let Err(error) = docker::ping().await {
+            self.info = None;
+            if !Inputs::of(&self.project.folder).await.has_project || error.kind() == io::ErrorKind::NotFound
+            {
+                self.books.pass(&terms);
+            }
+            return Err(error);
+        }
         self.refresh().await;
+        if self.read.as_ref().is_some_and(|it| matches!(it.model, Err(Unread::Invalid | Unread::NoCompose))) {
+            self.books.pass(&terms);
+        }
         let (project, files) = (&self.project, state.files_of(name));
         if let Some(version) = wanted.filter(|it| it.networks != project.networks()) {
             project.note(Note::Networks, &version.networks);
@@ -166,6 +192,11 @@ impl Watcher {
         };
         let (replicated, excluded, follows) = (&files.replicated, &service.exclude, files.volume.is_some());
         let stores = data::stores(model, info, replicated).await?;
+        let containers = docker::containers_of_name(model.name()).await?;
+        let running = containers.iter().filter(|it| it.state.running).map(|it| it.service()).collect();
+        self.places.read(model, info, &stores, &containers).await?;
+        let absent =
+            self.places.watch(&self.books, &terms, project.running_version().is_some(), &running).await;
         let left = data::left_behind(&stores, replicated, excluded);
         if !service.local_data && !left.is_empty() {
             found.local_data.insert(name.to_owned(), left);
@@ -181,9 +212,20 @@ impl Watcher {
             },
         );
         let vips = state.vips.values().map(|it| it.address.addr()).collect();
-        Candidate { project, model, info, stores: &stores, replicated, excluded, vips, follows, wanted }
-            .lack()
-            .await
+        Candidate {
+            project,
+            model,
+            info,
+            stores: &stores,
+            replicated,
+            excluded,
+            vips,
+            follows,
+            wanted,
+            absent,
+        }
+        .lack()
+        .await
     }
 
     async fn refresh(&mut self) {

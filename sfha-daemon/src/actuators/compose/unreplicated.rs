@@ -41,7 +41,8 @@ pub fn claim(
         Err(error) if error.kind() == ErrorKind::NotFound => BTreeMap::new(),
         read => serde_json::from_slice(&read?)?,
     };
-    let folders = folders.iter().filter(|it| it.starts_with('/') && !is_of_node(it) && !local_data);
+    let folders =
+        folders.iter().filter(|it| it.starts_with('/') && !is_of_node(it, "/var/lib/docker") && !local_data);
     let mut claimed =
         BTreeMap::from_iter(folders.map(|folder| (folder.clone(), Claim::Folder(host.to_owned()))));
     for (path, claim) in &noted {

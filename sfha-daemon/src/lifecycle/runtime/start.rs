@@ -70,6 +70,7 @@ impl Runtime {
             None => None,
         };
         let endpoints = Endpoints::load(&node.paths);
+        let books = compose::Books::open(node.me, node.paths.project_data()).await;
         start_corosync(&mut node, device.as_ref(), &endpoints, &systemd, progress).await?;
         let (corosync, corosync_events) = join_group(&node)?;
 
@@ -124,7 +125,10 @@ impl Runtime {
             wanted.clone(),
             proven,
         ));
-        tasks.spawn(compose::watch_projects(core.watch_state(), wanted, found));
+        tasks.spawn(books.clone().keep(core.watch_state()));
+        tasks.spawn(crate::peers::books::follow(api.clone(), books.clone()));
+        tasks.spawn(crate::background::homing::follow(core.clone()));
+        tasks.spawn(compose::watch_projects(core.watch_state(), wanted, books, found));
         let (measured, round_trips) = watch::channel(BTreeMap::new());
         tasks.spawn(latency::follow(core.clone(), measured));
         tasks.spawn(condition::report(

@@ -116,6 +116,7 @@ impl Service for StandIn {
             Request::Join(join) => encode(&Ok(self.admit(&join.claims.invite, &join.public_key))),
             Request::State | Request::Projects => encode(&Ok(&*lock(&self.state))),
             Request::Secret { .. }
+            | Request::Books
             | Request::Incidents
             | Request::MergeIncidents
             | Request::TestAlert { .. }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use sfha_proto::readiness::{MissingTie, Obstacle, Readiness};
+use sfha_proto::readiness::{MissingTie, NotReady, Obstacle, Readiness};
 use sfha_proto::safety::{SinglePoint, SinglePointCause};
 
 use super::{Tone, some_of};
@@ -102,6 +102,9 @@ impl Hindered<'_> {
                     data = visible(self.name.unwrap_or_default())
                 )
             }
+            _ if is_of_data(self.reason) => {
+                t!("not-ready-absent", nodes = nodes, names = names, why = why(self.reason, self.name))
+            }
             _ => t!("not-ready", nodes = nodes, names = names, why = why(self.reason, self.name)),
         }
     }
@@ -112,11 +115,17 @@ impl Hindered<'_> {
     }
 }
 
+/// Whether containers wait because of this obstacle. That also happens on the holder.
+pub fn is_of_data(reason: &Obstacle) -> bool {
+    matches!(reason, Obstacle::NoData | Obstacle::VolumeElsewhere)
+}
+
 /// What keeps nodes that are in service from taking these resources over.
 pub fn hindered<'a>(resources: impl Iterator<Item = Readiness<'a>>) -> Vec<Hindered<'a>> {
     let mut by_node = BTreeMap::<_, Hindered<'a>>::new();
     for resource in resources {
-        for found in resource.not_ready.iter().filter(|it| resource.holder != Some(it.node.as_str())) {
+        let counts = |it: &&NotReady| resource.holder != Some(it.node.as_str()) || is_of_data(&it.reason);
+        for found in resource.not_ready.iter().filter(counts) {
             let (reason, name, node) = (&found.reason, found.name.as_deref(), found.node.as_str());
             if !reason.is_expected() {
                 let new = || Hindered { reason, name, nodes: vec![node], resources: Vec::new() };

@@ -264,6 +264,7 @@ fn a_whole_server_is_protected_by_one_wizard_on_debian_13() {
     // With this disk unmounted, there is nothing to exclude.
     // Only the size has to be typed, because the lab's disks are small.
     scene.server.run(0, "umount /mnt/films").unwrap();
+    scene.server.run(1, "rm -r /mnt/films").unwrap();
     let mut console = Console::open(&scene.server.cluster, 0);
     console.see(&["Nœuds 3/3", "témoin"]);
     console.press("p");
