@@ -71,8 +71,17 @@ service-unknown = unknown
 service-elsewhere = running outside sfha on { $names }
 service-container = { $problem ->
         [restarting] container { $name } is restarting
+        [failed] container { $name } has ended with an error
+        [not-started] container { $name } does not start
+        [stopped] container { $name } was stopped outside sfha
+        [removed] container { $name } was removed outside sfha
+        [waiting] container { $name } waits for another container
+        [no-data] container { $name } waits for its files
+        [no-image] container { $name } waits for the image that last wrote its files
        *[unhealthy] container { $name } is unhealthy
     }
+service-containers-stopped = to start it, use Docker or “sfha service restart { $name }”
+service-containers-removed = if the project is gone for good, run “sfha service remove { $name }”
 project-no-symlink = this path has to be a symbolic link to
 project-data-elsewhere = this folder is not replicated; sfha service set --local-data starts without its files, which are on
 project-no-docker = Docker does not answer
@@ -83,10 +92,9 @@ project-old-cgroups = Compose projects need version 2 of the control groups
 project-name-taken = another project has the same name
 project-nothing-runs = no container of the project runs
 project-escaped = runs outside of its slice, where sfha could not end it
-project-replaced = replaced without sfha
-project-removed = removed
 project-not-mounted = Docker's volume does not have the replicated files; check data-root in /etc/docker/daemon.json, then start the service again
 project-damaged-approval = the record of the project's approved version is damaged; check the Compose files, then delete this record
+project-damaged-record = the record of the project's images is damaged; check that this node has the newest images, then delete this record
 project-no-cgroup = cannot write to the project's control group
 service-exit-reason = “{ $reason }” on { $node }
 health-good = OK
@@ -377,6 +385,8 @@ service-runs = { $name } is running on { $node }.
 service-runs-unchecked = { $name } is running on { $node }. Its health check has not passed yet.
 service-runs-degraded = { $name } has started on { $node }, but { $why }. To see why: sfha service logs { $name }
 vip-runs = { $name } is active on { $node }.
+start-partly = { $name } only runs in part on { $node }: { $why }.
+start-remedy-logs = To see why: sfha service logs { $name }
 start-failed = { $name } is configured, but does not start: { $why }.
 start-remedy-vip = { $problem ->
         [no-interface] Choose an address in a network of the nodes, or name the interface.

@@ -73,8 +73,17 @@ service-unknown = inconnu
 service-elsewhere = tourne hors de sfha sur { $names }
 service-container = { $problem ->
         [restarting] conteneur { $name } en cours de redémarrage
+        [failed] conteneur { $name } terminé en erreur
+        [not-started] démarrage du conteneur { $name } impossible
+        [stopped] conteneur { $name } arrêté en dehors de sfha
+        [removed] conteneur { $name } supprimé en dehors de sfha
+        [waiting] conteneur { $name } en attente d’un autre conteneur
+        [no-data] conteneur { $name } en attente de ses fichiers
+        [no-image] conteneur { $name } en attente de l’image qui a écrit ses fichiers en dernier
        *[unhealthy] contrôle de santé du conteneur { $name } en échec
     }
+service-containers-stopped = pour le démarrer, utilisez Docker ou « sfha service restart { $name } »
+service-containers-removed = si le projet est abandonné, lancez « sfha service remove { $name } »
 project-no-symlink = ce chemin doit être un lien symbolique vers
 project-data-elsewhere = ce dossier n’est pas répliqué ; sfha service set --local-data démarre sans ses fichiers, qui sont sur
 project-no-docker = Docker ne répond pas
@@ -85,10 +94,9 @@ project-old-cgroups = les projets Compose exigent cgroup v2
 project-name-taken = un autre projet porte le même nom
 project-nothing-runs = aucun conteneur du projet ne tourne
 project-escaped = tourne hors de sa slice, où sfha ne pourrait pas l’arrêter
-project-replaced = remplacé sans passer par sfha
-project-removed = supprimé
 project-not-mounted = le volume Docker ne contient pas les fichiers répliqués ; vérifiez data-root dans /etc/docker/daemon.json, puis redémarrez le service
 project-damaged-approval = ce fichier, qui contient la version approuvée du projet, est endommagé ; vérifiez les fichiers Compose, puis supprimez-le
+project-damaged-record = ce fichier, qui désigne les images du projet, est endommagé ; vérifiez que ce nœud a les dernières images, puis supprimez-le
 project-no-cgroup = impossible d’écrire dans le cgroup du projet
 service-exit-reason = « { $reason } » sur { $node }
 health-good = OK
@@ -393,6 +401,8 @@ service-runs = { $name } est actif sur { $node }.
 service-runs-unchecked = { $name } est actif sur { $node }. Son contrôle de santé n’a pas encore réussi.
 service-runs-degraded = { $name } a démarré sur { $node }, mais { $why }. Pour en voir la cause : sfha service logs { $name }
 vip-runs = { $name } est active sur { $node }.
+start-partly = { $name } ne tourne qu’en partie sur { $node } : { $why }.
+start-remedy-logs = Pour en voir la cause : sfha service logs { $name }
 start-failed = { $name } figure dans la configuration, mais ne démarre pas : { $why }.
 start-remedy-vip = { $problem ->
         [no-interface] Choisissez une adresse d’un réseau des nœuds, ou indiquez l’interface.

@@ -9,6 +9,7 @@
 //!    import, preview                 folders on their way in, and what their paths show meanwhile
 //!    live/sfha-import                the same for an added folder, which then only has to be renamed
 //!    live/sfha-started               the Compose files with which the project was started
+//!    live/sfha-restored              changes with each restore, so that a project starts the images of those files
 //!    lent/PID-START                  what a program of `sfha volume run` sees
 //!    reserve.N                       room that the application cannot take
 //! ```
@@ -56,6 +57,7 @@ mod upkeep;
 pub use self::image::length_for;
 pub use crate::plan::volume::folder::{Content, first_unrestored, is_data_elsewhere};
 pub use backup::run;
+pub use project::{RESTORE_MARK, note_project_again};
 pub use protocol::{Destination, Order, Precopied, RELAY, Request, Survey, Unfit, socket};
 pub use release::hand_back;
 pub use server::serve;

@@ -1,18 +1,19 @@
 //! Services that are a project of Docker Compose ([`sfha_core::config::compose`]).
 //!
 //! ```text
-//!  sfha-compose@srv.wiki.service   `sfhad compose run`: starts and restarts the containers, and ends when one fails for good
-//!  sfha-srv.wiki.slice             all processes of the containers; the lease covers it
+//!  sfha-compose@srv.wiki.service   `sfhad compose run`: starts and restarts the containers, and ends when none works
+//!  sfha-srv.wiki.slice             all processes of the containers that sfha has created; the lease covers it
+//!  docker-ID.scope                 a container that the owner has created since; the lease covers it, too
 //! ```
 //!
-//! Docker is needed to start a project, but not to end it: a stop is proven by the slice being empty. Between two runs
-//! the slice is frozen, because a Docker that hung could still carry out a start.
+//! Docker is needed to start a project, but not to end it: a stop is proven by these groups being empty. Between two
+//! runs the slice is frozen, because a Docker that hung could still carry out a start.
 
 use std::collections::BTreeSet;
 use std::fs;
 use std::io;
 use std::os::unix::fs::MetadataExt as _;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use sfha_core::config::ServiceKind;
@@ -34,9 +35,11 @@ use crate::io::systemd::Systemd;
 use crate::storage::files;
 
 mod absence;
+mod adoption;
 mod approval;
 mod data;
 mod docker_root;
+mod fresh_volumes;
 mod hardware;
 mod inputs;
 mod leftovers;
@@ -52,7 +55,9 @@ pub(crate) mod outline;
 mod plan;
 mod readiness;
 mod reason;
+mod record;
 mod run;
+mod standing;
 mod supervision;
 mod surroundings;
 mod unreplicated;
@@ -66,8 +71,10 @@ use inputs::Inputs;
 pub(crate) use inputs::{content, variables};
 use model::{Model, Unread};
 use namesakes::Namesakes;
+pub use notes::follow_maintenance;
 use notes::{Note, Settings};
 pub use readiness::{Findings, watch_projects};
+use record::{Record, Stop};
 pub use run::{Step, execute};
 pub use version::{Version, Versions};
 pub(crate) use version::{fetched_name, has_room_for, local_image};
@@ -85,6 +92,20 @@ fn file_in_volume(stem: &str, name: &str, files: &Files) -> Option<PathBuf> {
     let volume = files.volume.as_ref()?;
     let file = if volume == name { format!("{stem}.json") } else { format!("{stem}.{name}.json") };
     Some([HOME, volume, "live", &file].iter().collect())
+}
+
+/// Only the kernel proves that a control group has no process: the group is empty, or has been removed.
+fn is_populated(group: &Path) -> bool {
+    match fs::read_to_string(group.join("cgroup.events")) {
+        Ok(events) => !events.lines().any(|line| line == "populated 0"),
+        Err(error) => !cgroups::is_removed(&error),
+    }
+}
+
+/// Differs between nodes, and after each boot.
+fn boot_id() -> String {
+    let read = |path| fs::read_to_string(path).unwrap_or_default().trim().to_owned();
+    ["/etc/machine-id", "/proc/sys/kernel/random/boot_id"].map(read).concat()
 }
 
 /// The project of a service.
@@ -252,6 +273,8 @@ impl Project {
             replicated: files.replicated.clone(),
             approval_file: Some(self.approval_file(name, files)),
             hosts_file: file_in_volume("sfha-unreplicated", name, files),
+            record_file: file_in_volume("sfha-containers", name, files),
+            own_volume: service.volume().map(|_| [HOME, name, "live"].iter().collect()),
             local_data: service.local_data,
             excluded: service.exclude.clone(),
         };
@@ -266,8 +289,12 @@ impl Project {
     /// A container may have changed them.
     pub async fn resume(&self) -> Result<(), Failure> {
         let (model, last) = (Model::read(&self.folder).await, self.noted::<Version>(Note::LastVersion));
+        let record: Record = self.noted(Note::Record).unwrap_or_default();
+        if record.is_removed() {
+            return Ok(());
+        }
         match model.ok().filter(|model| last.is_some_and(|it| it.has_files_of(model))) {
-            Some(model) if model.start_unconfined().await => Ok(()),
+            Some(model) if model.start_unconfined(&record.stops.keys().cloned().collect()).await => Ok(()),
             Some(_) => Err(invalid("folder", &self.folder, "project-resume")),
             None => Err(invalid("folder", &self.folder, "project-changed")),
         }
@@ -319,19 +346,22 @@ impl Project {
         format!("/sfha.slice/{}", self.slice)
     }
 
-    /// The folder of that group.
-    #[must_use]
-    pub fn group_folder(&self) -> Option<PathBuf> {
+    fn group_folder(&self) -> Option<PathBuf> {
         cgroups::folder(&self.group())
     }
 
-    /// Only the kernel proves that it has none: the group is empty, or has been removed.
+    /// The folders of all control groups that its lease has to cover.
+    #[must_use]
+    pub fn group_folders(&self) -> Vec<PathBuf> {
+        [self.group()]
+            .into_iter()
+            .chain(self.adopted_groups())
+            .filter_map(|it| cgroups::folder(&it))
+            .collect()
+    }
+
     fn has_processes(&self) -> bool {
-        let Some(folder) = self.group_folder() else { return false };
-        match fs::read_to_string(folder.join("cgroup.events")) {
-            Ok(events) => !events.lines().any(|line| line == "populated 0"),
-            Err(error) => !cgroups::is_removed(&error),
-        }
+        self.group_folders().iter().any(|it| is_populated(it))
     }
 
     fn has_created(&self, container: &Container) -> bool {
@@ -351,11 +381,24 @@ impl Project {
         self.has_processes() || matches!(foreign.await, Ok(Ok(all)) if !all.is_empty())
     }
 
+    /// Records the services that the owner had stopped when sfha found the project running, so that they stay stopped.
+    fn note_first_stops(&self, foreign: &[Container]) {
+        let runs = |service: &str| foreign.iter().any(|it| it.service() == service && it.state.running);
+        if foreign.iter().any(|it| it.state.running) {
+            let at = jiff::Timestamp::now().as_millisecond();
+            let stop = Stop { at, boot: boot_id(), is_removed: false, has_lasted: true };
+            let stopped =
+                foreign.iter().filter(|it| !runs(it.service()) && it.restart_policy() != "on-failure");
+            let stops = stopped.map(|it| (it.service().to_owned(), stop.clone())).collect();
+            self.note(Note::Record, &Record { stops, ..Record::default() });
+        }
+    }
+
     /// Ends what is left after its unit has stopped. Returns whether nothing runs any more. If the unit `was_started`,
     /// that needs no answer of Docker.
     pub async fn finish_stop(&self, systemd: &Systemd, was_started: bool, limit: Duration) -> bool {
         let deadline = Instant::now() + limit;
-        while self.has_processes() && Instant::now() < deadline {
+        while self.group_folder().is_some_and(|it| is_populated(&it)) && Instant::now() < deadline {
             if let Err(error) = systemd.kill(&self.slice).await {
                 warn!(slice = self.slice, error = describe(&error), "cannot kill the containers");
             }
@@ -364,6 +407,9 @@ impl Project {
         let listed =
             tokio::time::timeout(if was_started { LIST_TIMEOUT } else { limit }, self.foreign()).await;
         let Ok(Ok(foreign)) = listed else { return was_started && !self.has_processes() };
+        if !was_started {
+            self.note_first_stops(&foreign);
+        }
         for Container { id, name, .. } in foreign {
             warn!(container = name, "stopping a container that was started without sfha");
             if let Err(error) = docker::stop(&id, limit).await {

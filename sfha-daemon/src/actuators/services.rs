@@ -61,6 +61,9 @@ const FIRST_KILLABLE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// Longest time between two checks of whether the guard can end a service.
 const KILLABLE_CHECK_INTERVAL: Duration = Duration::from_secs(15);
 
+/// How soon the lease of a Compose project covers a container that the project's unit has adopted.
+const ADOPTION_INTERVAL: Duration = Duration::from_millis(250);
+
 /// How long a start waits for its unit to be in [`OrderedUnits`].
 const ORDER_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -441,9 +444,12 @@ impl Task {
     /// may start a container later.
     async fn watch_killable(&self, service: &Service) -> Infallible {
         let (mut reported, mut interval) = (None, FIRST_KILLABLE_CHECK_INTERVAL);
+        let project = Project::of(&service.unit);
+        let adopted = || project.as_ref().map(Project::adopted_groups).unwrap_or_default();
         loop {
+            let groups = adopted();
             // The start has just checked it.
-            let is_known = reported.is_none() && self.leases.is_guarded(&self.name);
+            let is_known = reported.is_none() && self.leases.is_guarded(&self.name) && groups.is_empty();
             let checked = if is_known { Ok(None) } else { self.check_killable(service).await };
             let gap = match checked {
                 Ok(gap) => gap,
@@ -468,7 +474,15 @@ impl Task {
                 reported = Some(gap);
             }
 
-            clock::pause(interval).await;
+            let adoption = async {
+                while adopted() == groups {
+                    clock::pause(ADOPTION_INTERVAL).await;
+                }
+            };
+            tokio::select! {
+                () = clock::pause(interval) => {}
+                () = adoption, if project.is_some() => {}
+            }
             interval = KILLABLE_CHECK_INTERVAL.min(interval * 2);
         }
     }

@@ -45,16 +45,20 @@ pub async fn report(
             () = clock::pause(INTERVAL) => false,
             Ok(_) = projects.wait_for(|it| it.lacks != reported.lacks) => true,
         };
-        let Findings { lacks, local_data, missing_ties, containers, foreign } = projects.borrow().clone();
+        let Findings { lacks, local_data, missing_ties, reports, foreign } = projects.borrow().clone();
         for name in foreign {
             core.found_running(name).await;
         }
+        let with_owner =
+            reports.iter().filter(|(_, it)| it.is_with_owner).map(|(name, _)| name.clone()).collect();
+        let containers = reports.into_iter().map(|(name, it)| (name, it.problems));
         let mut found = Condition {
             disk: reported.disk.clone(),
             lacks,
             local_data,
             missing_ties,
-            containers,
+            containers: containers.filter(|(_, it)| !it.is_empty()).collect(),
+            with_owner,
             ..Condition::default()
         };
         if round == 0 {

@@ -25,12 +25,6 @@ pub fn of_process(pid: u32) -> Option<String> {
     groups.lines().find_map(|line| line.strip_prefix("0::")).map(str::to_owned)
 }
 
-/// Whether the group of a process was frozen, as by `docker pause`.
-pub fn is_frozen(pid: u32) -> bool {
-    let read = || fs::read_to_string(folder(&of_process(pid)?)?.join("cgroup.freeze")).ok();
-    read().is_some_and(|it| it.trim() == "1")
-}
-
 pub fn cpu_ms(group: &str) -> Option<u64> {
     Some(counter(group, "cpu.stat", "usage_usec ")? / 1000)
 }

@@ -14,6 +14,7 @@ use sfha_proto::Secret;
 
 use self::http::{request, send, text};
 
+pub mod events;
 mod http;
 pub mod images;
 pub mod networks;
@@ -29,9 +30,11 @@ pub const QUICK_TIMEOUT: Duration = Duration::from_secs(3);
 
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(60);
 
+const PROJECT_LABEL: &str = "com.docker.compose.project";
+const SERVICE_LABEL: &str = "com.docker.compose.service";
 const FOLDER_LABEL: &str = "com.docker.compose.project.working_dir";
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Clone, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub struct Container {
     pub id: String,
@@ -45,7 +48,7 @@ pub struct Container {
     pub mounts: Option<Vec<Mounted>>,
 }
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Clone, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub struct Mounted {
     /// Of a volume.
@@ -56,7 +59,7 @@ pub struct Mounted {
     pub is_written: bool,
 }
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Clone, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub struct State {
     pub running: bool,
@@ -68,7 +71,7 @@ pub struct State {
     health: Option<Checked>,
 }
 
-#[derive(Debug, PartialEq, Eq, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Phase {
     /// It has never run.
@@ -79,7 +82,7 @@ pub enum Phase {
     Later,
 }
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Clone, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 struct Checked {
     status: Health,
@@ -95,7 +98,7 @@ pub enum Health {
     Unchecked,
 }
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Clone, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub struct HostConfig {
     #[serde(default)]
@@ -107,13 +110,13 @@ pub struct HostConfig {
     port_bindings: Value,
 }
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Clone, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 struct RestartPolicy {
     name: String,
 }
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Clone, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 struct Config {
     labels: std::collections::BTreeMap<String, String>,
@@ -134,12 +137,21 @@ impl Container {
 
     /// The name of its service in the project.
     pub fn service(&self) -> &str {
-        self.label("com.docker.compose.service")
+        self.label(SERVICE_LABEL)
     }
 
     /// Counts the containers of its service.
     pub fn number(&self) -> &str {
         self.label("com.docker.compose.container-number")
+    }
+
+    /// The digest of the settings from which Compose has created it.
+    pub fn config_hash(&self) -> &str {
+        self.label("com.docker.compose.config-hash")
+    }
+
+    pub fn has_never_run(&self) -> bool {
+        self.state.status == Phase::Created
     }
 
     /// As the project names it.
@@ -194,9 +206,14 @@ impl Container {
             .find(|it| it.name.is_some() && Path::new(&it.destination) == Path::new(target))
     }
 
+    /// As a Compose file has it, without the number of attempts.
+    pub fn restart_policy(&self) -> &str {
+        &self.host_config.restart_policy.name
+    }
+
     /// Docker may start it by itself.
     pub fn restarts(&self) -> bool {
-        !["", "no"].contains(&self.host_config.restart_policy.name.as_str())
+        !["", "no"].contains(&self.restart_policy())
     }
 }
 
@@ -207,7 +224,7 @@ pub async fn containers(folder: &str) -> io::Result<Vec<Container>> {
 
 /// The same for all projects of that name, in any folder.
 pub async fn containers_of_name(project: &str) -> io::Result<Vec<Container>> {
-    labelled(format!("com.docker.compose.project={project}")).await
+    labelled(format!("{PROJECT_LABEL}={project}")).await
 }
 
 pub async fn containers_of_all_projects() -> io::Result<Vec<Container>> {
@@ -229,16 +246,47 @@ pub fn none_if_stopped(error: io::Error) -> io::Result<Vec<Container>> {
     }
 }
 
-async fn labelled(label: String) -> io::Result<Vec<Container>> {
-    #[derive(Deserialize)]
-    struct Listed {
-        #[serde(rename = "Id")]
-        id: String,
+/// A container as Docker's list has it. Unlike an inspection, the list does not wait for a start that is under way.
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+pub struct Listed {
+    pub id: String,
+    /// The name from which it was created, or its ID if that name has gone to another image.
+    pub image: String,
+    #[serde(rename = "ImageID")]
+    pub image_id: String,
+    labels: std::collections::BTreeMap<String, String>,
+    state: String,
+}
+
+impl Listed {
+    pub fn service(&self) -> &str {
+        self.labels.get(SERVICE_LABEL).map_or("", String::as_str)
     }
+
+    pub fn folder(&self) -> &str {
+        self.labels.get(FOLDER_LABEL).map_or("", String::as_str)
+    }
+
+    pub fn is_running(&self) -> bool {
+        self.state == "running"
+    }
+}
+
+/// As [`containers_of_name`].
+pub async fn list_of_name(project: &str) -> io::Result<Vec<Listed>> {
+    listed(format!("{PROJECT_LABEL}={project}")).await
+}
+
+async fn listed(label: String) -> io::Result<Vec<Listed>> {
     let labels = [label, "com.docker.compose.oneoff=False".to_owned()];
     let path = format!("/containers/json?all=1&filters={}", escaped(&json!({"label": labels}).to_string()));
+    Ok(get(&path).await?.unwrap_or_default())
+}
+
+async fn labelled(label: String) -> io::Result<Vec<Container>> {
     let mut all = Vec::new();
-    for Listed { id } in get::<Vec<Listed>>(&path).await?.unwrap_or_default() {
+    for Listed { id, .. } in listed(label).await? {
         all.extend(container(&id).await?);
     }
     Ok(all)
@@ -330,7 +378,7 @@ pub async fn remove(id: &str) -> io::Result<()> {
 
 /// Removes the networks of a project on which no container runs.
 pub async fn remove_networks(project: &str) -> io::Result<()> {
-    let filter = json!({"label": [format!("com.docker.compose.project={project}")]}).to_string();
+    let filter = json!({"label": [format!("{PROJECT_LABEL}={project}")]}).to_string();
     call(Method::POST, &format!("/networks/prune?filters={}", escaped(&filter)), "", CHANGE_TIMEOUT)
         .await
         .map(drop)
@@ -344,22 +392,9 @@ pub async fn start(id: &str) -> io::Result<()> {
     call(Method::POST, &format!("/containers/{id}/start"), "", CHANGE_TIMEOUT).await.map(drop)
 }
 
-/// Whether a client of Docker has asked the container to stop within that time.
-pub async fn was_asked_to_stop(id: &str, within: Duration) -> io::Result<bool> {
-    let (filter, now) = (
-        json!({"container": [id], "event": ["kill"]}).to_string(),
-        std::time::UNIX_EPOCH.elapsed().unwrap_or_default(),
-    );
-    let [since, until] = [now.saturating_sub(within), now].map(|it| it.as_secs_f64());
-    let events = call(
-        Method::GET,
-        &format!("/events?since={since:.9}&until={until:.9}&filters={}", escaped(&filter)),
-        "",
-        ANSWER_TIMEOUT,
-    )
-    .await?;
-    let is_gentle = |event: Value| event["Actor"]["Attributes"]["signal"] != "9";
-    Ok(events.unwrap_or_default().lines().flat_map(serde_json::from_str).any(is_gentle))
+/// Docker kills the container after its own grace period.
+pub async fn restart(id: &str) -> io::Result<()> {
+    call(Method::POST, &format!("/containers/{id}/restart"), "", CHANGE_TIMEOUT).await.map(drop)
 }
 
 /// Docker kills the container after `grace`.
@@ -369,10 +404,15 @@ pub async fn stop_within(id: &str, grace: Duration) -> io::Result<()> {
         .map(drop)
 }
 
+/// Keeps Docker from starting a container by itself, after a crash or at boot.
+pub async fn forbid_restarts(id: &str) -> io::Result<()> {
+    let never = r#"{"RestartPolicy":{"Name":"no"}}"#;
+    call(Method::POST, &format!("/containers/{id}/update"), never, ANSWER_TIMEOUT).await.map(drop)
+}
+
 /// Stops a container, and keeps Docker from starting it again. It is not removed.
 pub async fn stop(id: &str, limit: Duration) -> io::Result<()> {
-    let never = r#"{"RestartPolicy":{"Name":"no"}}"#;
-    call(Method::POST, &format!("/containers/{id}/update"), never, ANSWER_TIMEOUT).await?;
+    forbid_restarts(id).await?;
     call(Method::POST, &format!("/containers/{id}/stop"), "", limit).await.map(drop)
 }
 

@@ -221,7 +221,7 @@ impl Service for Api {
 
     async fn open_stream(&self, purpose: Purpose) -> Result<UnixStream, Failure> {
         match purpose {
-            Purpose::Image(id) => super::images::serve(&self.core.state(), &id),
+            Purpose::Image(id) => super::images::serve(&self.core.state(), &id).await,
             Purpose::Volume(name) => volumes::connect_here(&name).await,
         }
     }

@@ -1,10 +1,12 @@
-//! Brings the images of replicated Compose projects from their holder to the other nodes. None is ever deleted.
+//! Brings the images of replicated Compose projects from their holder to the other nodes, and to a holder that waits
+//! for one. None is ever deleted.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::{Result, anyhow, ensure};
 use sfha_core::{ClusterState, NodeId};
+use sfha_proto::status::ContainerProblem;
 use sfha_proto::{ErrorCode, Failure};
 use tokio::net::UnixStream;
 use tokio::sync::{Semaphore, watch};
@@ -15,7 +17,7 @@ use super::api::Api;
 use super::server::Service as _;
 use super::stream::{self, Purpose};
 use super::{client, projects};
-use crate::actuators::compose::{Versions, fetched_name, has_room_for, local_image};
+use crate::actuators::compose::{Project, Versions, fetched_name, has_room_for, local_image};
 use crate::io::docker;
 use crate::io::docker::images::{self, Image};
 use crate::storage::files;
@@ -28,14 +30,15 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(600);
 /// Docker writes each archive to the holder's disk first. The next one is only packed once that room is counted.
 static PACKING: Semaphore = Semaphore::const_new(1);
 
-/// The archive of an image that a replicated project runs on this node.
-pub(super) fn serve(state: &ClusterState, id: &str) -> Result<UnixStream, Failure> {
-    let replicated =
-        projects::running(state).into_iter().filter(|(name, _)| state.files_of(name).volume.is_some());
-    let image = replicated
-        .flat_map(|(_, it)| it.images.into_values())
-        .find(|it| it.id == id)
-        .ok_or(ErrorCode::NotPermitted)?;
+/// The archive of an image that a replicated project needs, on this node or on its holder.
+pub(super) async fn serve(state: &ClusterState, id: &str) -> Result<UnixStream, Failure> {
+    let replicated = state.services.iter().filter(|(name, _)| state.files_of(name).volume.is_some());
+    let versions = replicated
+        .filter_map(|(_, it)| Project::of(&it.unit))
+        .flat_map(|it| [it.running_version(), it.version_elsewhere()]);
+    let needed = versions.flatten().flat_map(|it| it.images.into_values()).find(|it| it.id == id);
+    let found = images::find(&needed.ok_or(ErrorCode::NotPermitted)?).await;
+    let image = found.ok().flatten().ok_or(ErrorCode::NotFound)?;
     let (own, other) = UnixStream::pair().map_err(|error| client::lost(&error))?;
     tokio::spawn(async move {
         if let Err(error) = send(&image, own).await {
@@ -57,19 +60,27 @@ async fn send(image: &Image, mut socket: UnixStream) -> Result<()> {
 /// An image that this node should have.
 struct Wish {
     service: String,
-    holder: NodeId,
+    /// The nodes that may have it.
+    sources: Vec<NodeId>,
+    /// This node is the holder, whose unit gives the image its name.
+    is_own: bool,
     name: String,
     image: Image,
 }
 
 /// Fetches one image at a time, until the event loop has ended.
 pub async fn follow(api: Api, mut wanted: watch::Receiver<Versions>) {
-    let mut pauses: BTreeMap<String, (Instant, Duration)> = BTreeMap::new();
-    while wanted.wait_for(|all| !all.is_empty()).await.is_ok() {
-        let versions = wanted.borrow().clone();
+    let mut pauses: BTreeMap<(String, Vec<NodeId>), (Instant, Duration)> = BTreeMap::new();
+    let mut states = api.core.watch_state();
+    while states
+        .wait_for(|state| state.services.values().any(|it| Project::of(&it.unit).is_some()))
+        .await
+        .is_ok()
+    {
+        let versions = wanted.borrow_and_update().clone();
         let mut earlier = std::mem::take(&mut pauses);
         for wish in wishes(&api, &versions) {
-            let id = wish.image.id.clone();
+            let id = (wish.image.id.clone(), wish.sources.clone());
             let (until, pause) =
                 earlier.remove(&id).or(pauses.remove(&id)).unwrap_or((Instant::now(), INTERVAL));
             if until > Instant::now() {
@@ -80,24 +91,38 @@ pub async fn follow(api: Api, mut wanted: watch::Receiver<Versions>) {
             }
         }
         // A new version ends the wait.
-        let _ = tokio::time::timeout(INTERVAL, wanted.changed()).await;
+        if let Ok(Err(_)) = tokio::time::timeout(INTERVAL, wanted.changed()).await {
+            return;
+        }
     }
 }
 
 fn wishes(api: &Api, versions: &Versions) -> Vec<Wish> {
-    let (state, mut all) = (api.core.state(), Vec::new());
-    for (service, holder) in projects::holders(&api.core.watch_status().borrow()) {
-        if let Some(version) = versions.get(&service)
-            && state.allows(&service, api.node.me)
-            && state.files_of(&service).volume.is_some()
-            && holder != api.node.me
-        {
-            all.extend(version.images.clone().into_iter().map(|(name, image)| Wish {
+    let (state, status, mut all) = (api.core.state(), api.core.watch_status().borrow().clone(), Vec::new());
+    let running = projects::running(&state);
+    for (service, holder) in projects::holders(&status) {
+        let is_own = holder == api.node.me;
+        let mut problems = status
+            .services
+            .iter()
+            .filter(|it| it.name == service)
+            .flat_map(|it| it.container_problems.values());
+        let waits = problems.any(ContainerProblem::has_not_started);
+        let version = if is_own { running.get(&service).filter(|_| waits) } else { versions.get(&service) };
+        let Some(version) = version else { continue };
+        if state.allows(&service, api.node.me) && state.files_of(&service).volume.is_some() {
+            let others = status.nodes.iter().filter(|it| it.daemon && it.id != api.node.me).map(|it| it.id);
+            let sources = Vec::from_iter(
+                others.filter(|id| if is_own { state.allows(&service, *id) } else { *id == holder }),
+            );
+            let wish = |(name, image)| Wish {
                 service: service.clone(),
-                holder,
+                sources: sources.clone(),
+                is_own,
                 name,
                 image,
-            }));
+            };
+            all.extend(version.images.clone().into_iter().map(wish));
         }
     }
     all
@@ -108,15 +133,16 @@ impl Wish {
     async fn fulfil(&self, api: &Api, versions: &Versions) -> Result<()> {
         let Self { service, name, image, .. } = self;
         let Ok(own) = local_image(name).await else { return Ok(()) };
-        // The name may be needed as it is by another project.
+        if own.as_ref().is_some_and(|it| it.is_same(image)) {
+            return Ok(());
+        }
+        // Another project may need the name as it is. This one then starts the image by its ID.
         let running = projects::running(&api.core.state());
-        if own.is_some_and(|own| {
-            versions
-                .values()
-                .chain(running.values())
-                .filter_map(|it| it.images.get(name))
-                .any(|it| it.is_same(&own))
-        }) {
+        let mut named = versions.values().chain(running.values()).filter_map(|it| it.images.get(name));
+        let keeps_name = self.is_own
+            || name.starts_with("sha256:")
+            || own.is_some_and(|own| named.any(|it| it.is_same(&own)));
+        if keeps_name && images::find(image).await?.is_some() {
             return Ok(());
         }
         let (mut id, info) = (image.id.clone(), docker::info().await?);
@@ -138,23 +164,34 @@ impl Wish {
         let sync =
             move || info.image_folders().iter().try_for_each(|it| files::sync_file_system(it.as_ref()));
         tokio::task::spawn_blocking(sync).await??;
-        images::tag(&id, &fetched_name(name)).await?;
+        let found = if keeps_name {
+            images::find(image).await?
+        } else {
+            images::tag(&id, &fetched_name(name)).await?;
+            local_image(name).await?
+        };
         // Fail if the image still differs, because only an error delays the next attempt.
         ensure!(
-            local_image(name).await?.is_some_and(|it| it.is_same(image)),
+            found.is_some_and(|it| it.is_same(image)),
             "Docker describes it otherwise than on the holder"
         );
         info!(service, image = name, id, "this node has the holder's image");
         Ok(())
     }
 
-    /// Fetches the image from the holder, and returns its ID on this node.
+    /// Fetches the image from another node, and returns its ID on this node.
     /// Docker's two image stores give different IDs to one image.
     async fn receive(&self, api: &Api) -> Result<String> {
         ensure!(images::architecture().await? == self.image.architecture, "it is for another architecture");
-        let opened =
-            stream::open(&api.core.state(), api.key(), self.holder, Purpose::Image(self.image.id.clone()))
-                .await;
+        let mut opened = Err(ErrorCode::NotFound.into());
+        for source in &self.sources {
+            opened =
+                stream::open(&api.core.state(), api.key(), *source, Purpose::Image(self.image.id.clone()))
+                    .await;
+            if opened.is_ok() {
+                break;
+            }
+        }
         let id = images::load(opened.map_err(|failure| anyhow!("{failure}"))?).await?;
         images::prove(&id).await?;
         Ok(id)

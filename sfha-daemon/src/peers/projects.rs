@@ -58,6 +58,11 @@ pub async fn follow(api: Api, wanted: watch::Sender<Versions>) {
                 && !state.stopped.contains(name)
                 && asked.get(name) != Some(&api.node.me)
         });
+        for (name, version) in all.iter().filter(|(name, it)| wanted.borrow().get(*name) != Some(it)) {
+            if let Some(project) = state.services.get(name).and_then(|it| Project::of(&it.unit)) {
+                project.runs_elsewhere(version);
+            }
+        }
         if all != *wanted.borrow() {
             wanted.send_replace(all);
         }

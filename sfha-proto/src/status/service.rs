@@ -115,12 +115,11 @@ crate::code::codes! {
         NameTaken = "another project has the same name",
         NothingRuns = "no container of the project runs",
         Escaped = "runs outside of its slice, where sfha could not end it",
-        Replaced = "replaced without sfha",
-        Removed = "removed",
         DataElsewhere = "this folder is not replicated, and its files are on",
         NoSymlink = "this path has to be a symbolic link to",
         NotMounted = "Docker's volume does not have the replicated files",
         DamagedApproval = "the record of the project's approved version is damaged",
+        DamagedRecord = "the record of the project's images is damaged",
         NoControlGroup = "cannot write to the project's control group",
     }
 }
@@ -132,6 +131,34 @@ crate::code::codes! {
         Restarting = "restarting",
         /// Its `healthcheck` fails.
         Unhealthy = "unhealthy",
+        /// It has ended with an error, and has no restart policy.
+        Failed = "failed",
+        /// Docker cannot start it. sfha tries again.
+        NotStarted = "not-started",
+        /// Its owner or a tool has stopped or paused it. sfha leaves it so.
+        Stopped = "stopped",
+        /// Its owner or a tool has removed it. sfha leaves it so.
+        Removed = "removed",
+        /// It waits for a container that it depends on.
+        Waiting = "waiting",
+        /// It waits for a folder or a Docker volume whose files are not on this node.
+        NoData = "no-data",
+        /// It waits for the image that has last written its files.
+        NoImage = "no-image",
+    }
+}
+
+impl ContainerProblem {
+    /// Whether the container's owner has caused it.
+    #[must_use]
+    pub fn is_meant(&self) -> bool {
+        matches!(self, Self::Stopped | Self::Removed)
+    }
+
+    /// Whether the start of its project has left the container out.
+    #[must_use]
+    pub fn has_not_started(&self) -> bool {
+        matches!(self, Self::NotStarted | Self::Waiting | Self::NoData | Self::NoImage)
     }
 }
 

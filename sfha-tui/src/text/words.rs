@@ -194,6 +194,7 @@ pub fn service_problem(service: &ServiceStatus) -> Option<String> {
         .into_iter()
         .chain(said)
         .chain(containers)
+        .chain(project::remedy(service))
         .chain(apart_from(&service.apart_from))
         .chain(elsewhere)
         .collect();

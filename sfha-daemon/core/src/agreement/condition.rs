@@ -33,6 +33,9 @@ pub struct Condition {
     /// The containers that are in trouble, by service and by their name in its Compose project.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub containers: BTreeMap<String, BTreeMap<String, ContainerProblem>>,
+    /// The Compose projects of which the owner has stopped a container, or has just started one.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub with_owner: BTreeSet<String>,
     /// The services that have run well on this node with their present version.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub proofs: BTreeMap<String, Proof>,

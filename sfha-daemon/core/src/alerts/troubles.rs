@@ -8,7 +8,7 @@ use sfha_proto::history::{EventKind, HistoryEvent};
 use sfha_proto::operation::{OperationKind, OperationProblem};
 use sfha_proto::readiness::Obstacle;
 use sfha_proto::replication::CopyWarningCode;
-use sfha_proto::status::{ClusterStatus, Phase, ServiceState, ServiceStatus};
+use sfha_proto::status::{ClusterStatus, ContainerProblem, Phase, ServiceState, ServiceStatus};
 
 use crate::agreement::placement::Constraints;
 use crate::state::ClusterState;
@@ -101,10 +101,14 @@ fn add_resources(state: &ClusterState, status: &ClusterStatus, found: &mut Troub
 }
 
 fn patience(service: &ServiceStatus) -> Duration {
-    if service.state == ServiceState::Failed || service.healthy == Some(false) {
+    let problems = &service.container_problems;
+    if service.problem.is_none() && problems.values().any(ContainerProblem::is_meant) {
+        // As for a nightly backup. Checks and other containers may fail meanwhile.
+        OVERDUE
+    } else if service.state == ServiceState::Failed || service.healthy == Some(false) {
         BROKEN
     } else if service.problem.is_some()
-        || !service.container_problems.is_empty()
+        || !problems.is_empty()
         || (service.holder.is_none() && service.target.is_none())
     {
         PASSING

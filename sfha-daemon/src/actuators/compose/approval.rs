@@ -2,7 +2,7 @@
 //! give the containers root on the node.
 //!
 //! Before the containers start, the project is saved to a file that they cannot reach. This approved
-//! version runs until an operator restarts the service. If a run ends with the Compose files unchanged,
+//! version runs until an operator restarts the service, or runs Compose. If a run ends with the Compose files unchanged,
 //! any later edit is an operator's, and needs no approval.
 
 use std::fs;
@@ -71,6 +71,7 @@ impl Project {
     /// Lets the next start run the project's files as they are. Called when an operator starts or restarts the service.
     pub async fn approve(&self, name: &str, files: &Files) {
         let file = self.approval_file(name, files);
+        self.note(Note::Asked, &jiff::Timestamp::now().as_millisecond());
         if files.volume.is_none() && !self.has_processes() {
             self.forget_approval().await;
         } else if files::off_loop(move || Ok(file.exists())).await == Ok(true)
@@ -90,7 +91,7 @@ impl Project {
         }
     }
 
-    /// Returns the version of the project that may start. Called while none of its containers runs.
+    /// Returns the version of the project that may start.
     pub(super) async fn approved_model(&self) -> Result<Model> {
         let Some(file) = self.noted_approval_file() else { return Ok(self.model().await?) };
         let allowed = self.noted::<Digest>(Note::Approved);

@@ -143,6 +143,30 @@ impl Project {
     }
 }
 
+/// An anonymous volume that a container has in the place of a replicated folder.
+pub struct Fresh {
+    pub service: String,
+    /// The folder of the anonymous volume.
+    pub source: String,
+    /// The replicated folder, and the name of its Docker volume.
+    pub folder: String,
+    pub name: String,
+}
+
+pub async fn fresh_volumes(
+    model: &Model,
+    info: &Info,
+    replicated: &[String],
+    container: &Container,
+) -> io::Result<Vec<Fresh>> {
+    let fresh = |Store { kind, path }| {
+        let source = kind.unnamed(std::slice::from_ref(container)).next()?.1.to_owned();
+        let Kind::Anonymous { service, name, .. } = kind else { return None };
+        Some(Fresh { service, source, folder: path.filter(|it: &String| is_inside(it, replicated))?, name })
+    };
+    Ok(stores(model, info, replicated).await?.into_iter().filter_map(fresh).collect())
+}
+
 /// Whether a path belongs to the node, so that it is neither copied nor missed. `docker_root` is Docker's folder.
 pub fn is_of_node(path: &str, docker_root: &str) -> bool {
     let path = Path::new(path);

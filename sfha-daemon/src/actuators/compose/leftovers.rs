@@ -16,7 +16,7 @@ const NETWORK_ERRORS: [&str; 2] = ["needs to be recreated", "is ambiguous"];
 
 impl Project {
     /// The containers that sfha has created for the project's present services.
-    pub(super) async fn containers(&self, model: &Model) -> std::io::Result<Vec<Container>> {
+    async fn containers(&self, model: &Model) -> std::io::Result<Vec<Container>> {
         let mut all = docker::containers_of_name(model.name()).await?;
         all.retain(|it| model.has_service(it.service()) && self.has_created(it));
         Ok(all)

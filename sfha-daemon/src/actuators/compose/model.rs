@@ -76,6 +76,11 @@ impl Model {
         Err(if is_installed().await { Unread::Invalid } else { Unread::NoCompose })
     }
 
+    /// Stands for a project that its owner has deleted.
+    pub fn without_services(name: &str, folder: &str) -> Self {
+        Self { name: name.to_owned(), folder: folder.to_owned(), ..Self::default() }
+    }
+
     #[cfg(test)]
     pub fn of(document: Value) -> Self {
         Self { document, ..Self::default() }
@@ -269,10 +274,18 @@ impl Model {
         document
     }
 
-    /// Starts the project from its files, as its owner would. Returns whether Compose has succeeded.
-    pub async fn start_unconfined(&self) -> bool {
-        let output =
-            command(&self.program, &self.folder).args(["up", "--detach"]).stdin(Stdio::null()).output();
+    /// Starts the project from its files, as its owner would, except the services that are `stopped`. Returns whether
+    /// Compose has succeeded. An adopted container has lost its restart policy, so each container is created anew.
+    pub async fn start_unconfined(&self, stopped: &BTreeSet<String>) -> bool {
+        let mut command = command(&self.program, &self.folder);
+        command.args(["up", "--detach", "--force-recreate"]).stdin(Stdio::null());
+        let services = Vec::from_iter(self.services().map(|(it, _)| it).filter(|it| !stopped.contains(*it)));
+        if services.is_empty() {
+            return true;
+        } else if !stopped.is_empty() {
+            command.arg("--no-deps").args(services);
+        }
+        let output = command.output();
         let limit = Duration::from_millis(MAX_SERVICE_TIMEOUT_MS);
         matches!(tokio::time::timeout(limit, output).await, Ok(Ok(it)) if it.status.success())
     }

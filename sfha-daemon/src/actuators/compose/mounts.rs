@@ -6,6 +6,8 @@ use std::path::{Path, PathBuf};
 use serde_json::Value;
 pub use sfha_core::config::volume::is_inside;
 
+use super::model::Model;
+
 /// Types of file systems that other nodes can have, too, and those that keep nothing.
 const NOT_LOCAL: [&str; 17] = [
     "nfs",
@@ -147,6 +149,21 @@ pub fn of_host() -> Vec<String> {
 /// Whether projects mount that path to reach their host, and not for data.
 pub fn is_of_host(path: &Path) -> bool {
     OF_THE_HOST.iter().any(|start| path.starts_with(start)) && !path.starts_with("/run/media")
+}
+
+/// Whether a project writes to a folder that other nodes can have, too.
+pub fn writes_to_share(model: &Model) -> bool {
+    let sources = model.mounts().filter(|it| it.is_written).filter_map(|it| it.source);
+    let (paths, volumes): (Vec<&str>, Vec<&str>) = sources.partition(|it| it.starts_with('/'));
+    let is_shared = |volume: &Value| {
+        volume["driver_opts"]["type"] != "tmpfs"
+            && storage_of(&volume["driver"], &volume["driver_opts"]) == Storage::Elsewhere
+    };
+    let table =
+        String::from_iter(table().lines().filter(|it| !it.contains(" tmpfs ")).flat_map(|it| [it, "\n"]));
+    let is_of_host = |path: &str| OF_THE_HOST.iter().any(|start| Path::new(path).starts_with(start));
+    volumes.iter().any(|it| is_shared(model.volume(it)))
+        || paths.iter().any(|it| !is_of_host(it) && !is_local(it.as_ref(), &table))
 }
 
 /// The real path of a folder or plain file on this node's own disks. It need not exist.

@@ -3,14 +3,16 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use sfha_proto::status::ContainerProblem;
+use sfha_proto::status::{ClusterStatus, ContainerProblem};
+use tokio::sync::watch;
 use tracing::warn;
 
-use super::Project;
+use super::{Project, Version};
 use crate::storage::files;
 use crate::storage::paths::Paths;
 
@@ -26,8 +28,18 @@ pub enum Note {
     LastVersion,
     /// The networks of the last run, on any node.
     Networks,
-    /// [`Problems`].
-    Problems,
+    /// The version that another node has run since the last run on this node.
+    Wanted,
+    /// [`Report`].
+    Report,
+    /// The [`Record`](super::record::Record) of the last run on this node.
+    Record,
+    /// The control groups of the adopted containers that run.
+    Adopted,
+    /// When an operator has asked for a start, as a Unix time in milliseconds.
+    Asked,
+    /// It exists while the service is in maintenance.
+    Maintenance,
     /// The IDs of the containers whose health check has ever passed.
     Passed,
     /// The digest of the model that an operator has approved for the next start.
@@ -41,8 +53,16 @@ pub enum Note {
 /// By service of the project.
 pub type Problems = BTreeMap<String, ContainerProblem>;
 
+/// How a project is that runs.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Report {
+    pub problems: Problems,
+    /// Its owner has stopped a container, or has just started one.
+    pub is_with_owner: bool,
+}
+
 /// What the unit has to know of its service.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 pub struct Settings {
     pub start_timeout: Duration,
     pub stop_timeout: Duration,
@@ -52,13 +72,51 @@ pub struct Settings {
     /// For a project with a volume, the file that records which host has each
     /// [unreplicated](super::unreplicated) folder.
     pub hosts_file: Option<PathBuf>,
+    /// For a project with a volume, the file of its [record](super::record).
+    pub record_file: Option<PathBuf>,
+    /// The folder `live` of its volume, unless that volume is another service's.
+    pub own_volume: Option<PathBuf>,
     #[serde(default)]
     pub local_data: bool,
     #[serde(default)]
     pub excluded: Vec<String>,
 }
 
+/// Tells the units of projects whether their services are in maintenance. Runs until the event loop has ended.
+pub async fn follow_maintenance(mut statuses: watch::Receiver<Arc<ClusterStatus>>) {
+    loop {
+        let status = Arc::clone(&statuses.borrow_and_update());
+        for service in &status.services {
+            let is_maintained = status.is_maintained(&service.name);
+            match Project::of(&service.unit).filter(|it| it.is_maintained() != is_maintained) {
+                Some(project) if is_maintained => project.note(Note::Maintenance, &true),
+                Some(project) => project.forget(Note::Maintenance),
+                None => {}
+            }
+        }
+        if statuses.changed().await.is_err() {
+            return;
+        }
+    }
+}
+
 impl Project {
+    pub(super) fn is_maintained(&self) -> bool {
+        self.file_of(Note::Maintenance).exists()
+    }
+
+    /// Takes note of the version that another node runs. What this node knows of its own last run is out of date.
+    pub fn runs_elsewhere(&self, version: &Version) {
+        self.note(Note::Wanted, version);
+        self.forget(Note::Record);
+    }
+
+    /// The version that another node has run since the last run on this node.
+    #[must_use]
+    pub fn version_elsewhere(&self) -> Option<Version> {
+        self.noted(Note::Wanted)
+    }
+
     fn notes(&self) -> PathBuf {
         Paths::system().run().join("projects").join(&self.slice)
     }

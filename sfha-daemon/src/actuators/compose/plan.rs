@@ -1,6 +1,6 @@
 //! In which order the services of a project start and stop, and how long that may take.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde_json::Value;
@@ -44,13 +44,6 @@ pub struct Need<'a> {
     pub is_required: bool,
 }
 
-/// Services that one call of Compose starts.
-#[derive(Debug)]
-pub struct Stage<'a> {
-    pub needs: BTreeSet<Need<'a>>,
-    pub services: Vec<&'a str>,
-}
-
 pub fn needs<'a>(model: &'a Model, service: &str) -> Vec<Need<'a>> {
     let entry = model.service(service);
     let stated = entry["depends_on"].as_object().into_iter().flatten().map(|(service, how)| {
@@ -73,7 +66,7 @@ pub fn needs<'a>(model: &'a Model, service: &str) -> Vec<Need<'a>> {
 }
 
 /// Each service is in a later layer than those that it needs.
-fn layers(model: &Model) -> Vec<Vec<&str>> {
+pub fn layers(model: &Model) -> Vec<Vec<&str>> {
     let (mut layers, mut left) =
         (Vec::new(), model.services().map(|(name, _)| name.as_str()).collect::<Vec<_>>());
     while !left.is_empty() {
@@ -84,28 +77,6 @@ fn layers(model: &Model) -> Vec<Vec<&str>> {
         layers.push(if free.is_empty() { std::mem::take(&mut left) } else { free });
     }
     layers
-}
-
-/// The services with the same waits, direct or not. None needs one of a later stage.
-pub fn stages(model: &Model) -> Vec<Stage<'_>> {
-    let mut stages: Vec<Stage<'_>> = Vec::new();
-    for service in layers(model).concat() {
-        let direct = needs(model, service);
-        let earlier =
-            stages.iter().filter(|stage| direct.iter().any(|it| stage.services.contains(&it.service)));
-        let needs = earlier
-            .flat_map(|it| &it.needs)
-            .chain(&direct)
-            .filter(|it| it.until != Until::Started)
-            .copied()
-            .collect();
-        match stages.iter_mut().find(|it| it.needs == needs) {
-            Some(stage) => stage.services.push(service),
-            None => stages.push(Stage { needs, services: vec![service] }),
-        }
-    }
-    stages.sort_by_key(|it| it.needs.len());
-    stages
 }
 
 /// Leaves Docker the time to judge each container that another one waits for.
@@ -170,11 +141,14 @@ pub fn stop_timeout(model: &Model) -> Duration {
 }
 
 /// The services that stop together. Their times shrink to fit into `limit`, or the last service, often a
-/// database, would be killed without notice.
-pub fn stops(model: &Model, limit: Duration) -> Vec<BTreeMap<&str, Stop>> {
+/// database, would be killed without notice. The `others`, which the model does not have, stop with the first ones.
+pub fn stops<'a>(model: &'a Model, limit: Duration, others: &[&'a str]) -> Vec<BTreeMap<&'a str, Stop>> {
     let share = limit.saturating_sub(STOP_MARGIN).max(limit / 2).div_duration_f64(all_graces(model)).min(1.0);
     let shrunk = |it: Stop| Stop { delay: it.delay.mul_f64(share), grace: it.grace.mul_f64(share) };
-    layers(model)
+    let mut layers = layers(model);
+    let last = layers.pop().unwrap_or_default();
+    layers.push([&last, others].concat());
+    layers
         .into_iter()
         .rev()
         .map(|layer| layer.iter().map(|it| (*it, shrunk(stop_of(model, it, &layer)))).collect())
@@ -199,10 +173,10 @@ mod tests {
     }
 
     #[test]
-    fn a_service_starts_with_those_that_have_the_same_waits() {
+    fn a_service_starts_after_those_that_it_needs() {
         assert_eq!(
-            stages(&model()).iter().map(|it| it.services.join(" ")).collect::<Vec<_>>(),
-            ["cache db", "app proxy"]
+            Vec::from_iter(layers(&model()).iter().map(|it| it.join(" "))),
+            ["cache db", "app", "proxy"]
         );
         assert_eq!(start_timeout(&model()).as_millis(), 151_500);
     }
@@ -220,7 +194,7 @@ mod tests {
                 "web": {"environment": {name: value}},
                 "db": {"environment": {"DATABASE": "web", "HOST": "db"}},
             }}));
-            let layer = &stops(&model, LONGEST)[0];
+            let layer = &stops(&model, LONGEST, &[])[0];
             assert_eq!(["web", "db"].map(|it| layer[it].delay.as_secs()), [0, seconds], "{value}");
             assert_eq!(all_graces(&model).as_secs(), 10 + seconds);
         }
@@ -230,12 +204,12 @@ mod tests {
     fn grace_periods_add_up_or_shrink_to_the_operators_limit() {
         let model = model();
         assert_eq!(stop_timeout(&model).as_secs(), 102);
-        let graces = stops(&model, Duration::from_secs(52))
+        let graces = stops(&model, Duration::from_secs(52), &["debug"])
             .into_iter()
             .map(|layer| BTreeMap::from_iter(layer.into_iter().map(|(name, it)| (name, it.grace))));
         assert_eq!(
             format!("{:?}", Vec::from_iter(graces)),
-            r#"[{"proxy": 5s}, {"app": 5s}, {"cache": 5s, "db": 40s}]"#
+            r#"[{"debug": 5s, "proxy": 5s}, {"app": 5s}, {"cache": 5s, "db": 40s}]"#
         );
     }
 }

@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use super::absence::{Books, Places};
 use super::inputs::Inputs;
 use super::model::{Model, Unread};
-use super::notes::{Note, Problems};
+use super::notes::{Note, Report};
 use super::obstacles::{Candidate, Lack};
 use super::{Project, Version, Versions, data};
 use crate::io::docker::{self, Info};
@@ -44,7 +44,7 @@ pub struct Findings {
     /// What the service shares with another service, from which a move could separate it.
     pub missing_ties: BTreeMap<String, MissingTie>,
     /// Of the projects that run here.
-    pub containers: BTreeMap<String, Problems>,
+    pub reports: BTreeMap<String, Report>,
     /// The projects that were started here without sfha.
     pub foreign: BTreeSet<String>,
 }
@@ -101,12 +101,13 @@ pub async fn watch_projects(
         for removed in earlier.values() {
             removed.project.forget(Note::Model);
             removed.project.forget(Note::Networks);
+            removed.project.forget(Note::Wanted);
             removed.project.forget_approval().await;
         }
         if !needs.is_empty() {
             found.missing_ties = ties::missing(&state, &needs);
         }
-        findings.send_replace(Findings { containers: container_problems(&state), ..found });
+        findings.send_replace(Findings { reports: reports(&state), ..found });
         tokio::select! {
             changed = states.changed() => if changed.is_err() { return },
             Ok(()) = wanted.changed() => {}
@@ -115,11 +116,11 @@ pub async fn watch_projects(
     }
 }
 
-fn container_problems(state: &ClusterState) -> BTreeMap<String, Problems> {
+fn reports(state: &ClusterState) -> BTreeMap<String, Report> {
     let noted = |(name, service): (&String, &Service)| {
-        Some((name.clone(), Project::of(&service.unit)?.noted::<Problems>(Note::Problems)?))
+        Some((name.clone(), Project::of(&service.unit)?.noted(Note::Report)?))
     };
-    state.services.iter().filter_map(noted).filter(|(_, it)| !it.is_empty()).collect()
+    state.services.iter().filter_map(noted).collect()
 }
 
 fn started_projects(state: &ClusterState) -> Vec<&String> {
@@ -131,8 +132,8 @@ fn started_projects(state: &ClusterState) -> Vec<&String> {
 async fn watch_containers(state: &ClusterState, started: &[&String], findings: &watch::Sender<Findings>) {
     while started_projects(state) == started {
         tokio::time::sleep(CONTAINER_INTERVAL).await;
-        let now = container_problems(state);
-        findings.send_if_modified(|it| std::mem::replace(&mut it.containers, now) != it.containers);
+        let now = reports(state);
+        findings.send_if_modified(|it| std::mem::replace(&mut it.reports, now) != it.reports);
     }
 }
 
@@ -159,6 +160,9 @@ impl Watcher {
                 self.books.pass(&terms);
             }
             return Err(error);
+        }
+        if wanted.or(self.project.running_version().as_ref()).is_some_and(|it| it.is_removed) {
+            return Ok(None);
         }
         self.refresh().await;
         if self.read.as_ref().is_some_and(|it| matches!(it.model, Err(Unread::Invalid | Unread::NoCompose))) {

@@ -1,27 +1,33 @@
 //! The commands of `sfha-compose@.service`. They run outside the daemon and its sandbox.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Context as _, Result, anyhow, bail, ensure};
-use futures_util::future::{join_all, try_join_all};
+use anyhow::{Context as _, Result, anyhow, bail};
+use futures_util::future::join_all;
 use sd_notify::NotifyState;
 use sfha_proto::status::ProjectFailure;
 use tokio::signal::unix::{SignalKind, signal};
-use tokio::time::sleep;
+use tokio::sync::{Mutex, watch};
+use tokio::time::{Instant, sleep};
 use tracing::warn;
 
+use self::launch::Slot;
+use super::adoption::{self, Book};
 use super::model::Model;
 use super::namesakes::Namesakes;
-use super::notes::{Note, Problems, Settings};
-use super::plan::{self, Stage};
+use super::notes::{Note, Report, Settings};
 use super::surroundings::Surroundings;
 use super::watched::Watched;
-use super::{KILL_INTERVAL, Project, Version, data, reason, unreplicated, version};
+use super::{KILL_INTERVAL, Project, Version, data, plan, reason, unreplicated, version};
 use crate::io::cgroups;
 use crate::io::docker::{self, Container, Info};
+
+mod launch;
+mod owner;
+mod recall;
+mod tend;
 
 /// Time between two checks of the containers' processes.
 const WATCH_INTERVAL: Duration = Duration::from_millis(250);
@@ -29,7 +35,7 @@ const WATCH_INTERVAL: Duration = Duration::from_millis(250);
 /// What the unit of a project runs.
 #[derive(Debug, Clone, Copy, clap::ValueEnum)]
 pub enum Step {
-    /// Start the containers, and stop them at SIGTERM or when one has failed for good.
+    /// Start the containers, and stop them at SIGTERM or when none of them works.
     Run,
     /// Kill what is left of them.
     End,
@@ -38,13 +44,13 @@ pub enum Step {
 /// Carries out a step for the project of a unit.
 ///
 /// # Errors
-/// The project does not start, or one of its containers has failed.
+/// The project does not start, or none of its containers works.
 pub async fn execute(step: Step, unit: &str) -> Result<()> {
     let project =
         Project::of(unit).with_context(|| format!("{unit} is not the unit of a Compose project"))?;
     project.end().await?;
     project.forget(Note::Version);
-    project.forget(Note::Problems);
+    project.forget(Note::Report);
     match step {
         Step::Run => {
             project.forget(Note::Failure);
@@ -63,6 +69,15 @@ pub async fn execute(step: Step, unit: &str) -> Result<()> {
     }
 }
 
+/// A version of the project that is ready to run on this node.
+struct Prepared {
+    /// As its files have it.
+    written: Model,
+    /// As Compose gets it.
+    model: Model,
+    surroundings: Surroundings,
+}
+
 impl Project {
     fn set(&self, file: &str, value: &str) -> Result<()> {
         let folder = self.group_folder().context(ProjectFailure::OldControlGroups)?;
@@ -75,32 +90,21 @@ impl Project {
         self.set("cgroup.freeze", "1")?;
         while self.has_processes() {
             self.set("cgroup.kill", "1")?;
+            for folder in self.adopted_groups().iter().filter_map(|it| cgroups::folder(it)) {
+                // Fails if the container has ended.
+                let _ = fs::write(folder.join("cgroup.kill"), "1");
+            }
             sleep(KILL_INTERVAL).await;
         }
+        self.forget(Note::Adopted);
         Ok(())
     }
 
-    async fn run(&self) -> Result<()> {
-        let (model, info) = tokio::join!(self.approved_model(), docker::info());
-        let (info, written) = (info.context(ProjectFailure::NoDocker)?, model?);
-        let settings = self.noted(Note::Settings).unwrap_or_else(|| Settings {
-            start_timeout: plan::start_timeout(&written),
-            stop_timeout: plan::stop_timeout(&written),
-            replicated: Vec::new(),
-            approval_file: None,
-            hosts_file: None,
-            local_data: false,
-            excluded: Vec::new(),
-        });
-        let options: &[&str] = match self.namesakes(&written).await.context(ProjectFailure::NoDocker)? {
-            Namesakes::OwnOrphans => &["--remove-orphans"],
-            Namesakes::Harmless => &[],
-            Namesakes::Clash(other) => bail!("{}: {other}", ProjectFailure::NameTaken),
-        };
+    async fn prepare(&self, written: Model, info: &Info, settings: &Settings) -> Result<Prepared> {
         let surroundings = Surroundings::of(&written, &settings.replicated).await?;
         if let Some(file) = &settings.hosts_file {
             let left = data::left_behind(
-                &data::stores(&written, &info, &settings.replicated).await?,
+                &data::stores(&written, info, &settings.replicated).await?,
                 &settings.replicated,
                 &settings.excluded,
             );
@@ -112,153 +116,133 @@ impl Project {
                 settings.local_data,
             )?;
         }
-        let (old, mut model) = (self.tidy(&written).await?, written.clone());
-        data::adopt_volumes(&mut model, &info, &settings.replicated).await?;
+        let mut model = written.clone();
+        data::adopt_volumes(&mut model, info, &settings.replicated).await?;
         // A network that is still missing is ignored here, because Compose reports it.
         self.provide_networks(&model, true).await?;
         version::use_fetched(&mut model).await?;
-        let parent = if info.uses_systemd() { self.slice.clone() } else { self.group() };
-        let passed = self.noted(Note::Passed).unwrap_or_default();
+        Ok(Prepared { written, model, surroundings })
+    }
+
+    async fn run(&self) -> Result<()> {
+        let (begun, settings) = (Instant::now(), self.noted::<Settings>(Note::Settings));
+        let (model, info) = tokio::join!(self.approved_model(), docker::info());
+        let info = info.context(ProjectFailure::NoDocker)?;
+        let record = self.record(settings.as_ref())?;
+        let written = match model {
+            // The owner has deleted the project's files, too.
+            Err(_) if record.is_removed() => Model::without_services(&record.project, &self.folder),
+            model => model?,
+        };
+        let settings = settings.unwrap_or_else(|| Settings {
+            start_timeout: plan::start_timeout(&written),
+            stop_timeout: plan::stop_timeout(&written),
+            ..Settings::default()
+        });
+        let options: &[&str] = match self.namesakes(&written).await.context(ProjectFailure::NoDocker)? {
+            Namesakes::OwnOrphans => &["--remove-orphans"],
+            Namesakes::Harmless => &[],
+            Namesakes::Clash(other) => bail!("{}: {other}", ProjectFailure::NameTaken),
+        };
+        let old = self.tidy(&written).await?;
+        owner::bring_in_volumes(&written, &info, &settings, &record.adopted).await;
+        let book = Mutex::new(Book::new(self, record, settings.record_file.clone(), &old));
         let mut run = Run {
             project: self,
-            model: &model,
-            parent,
+            book: &book,
+            prepared: self.prepare(written, &info, &settings).await?,
+            parent: if info.uses_systemd() { self.slice.clone() } else { self.group() },
+            info,
             settings,
+            options,
+            begun,
+            is_ready: false,
+            asked: self.asked(),
+            served: BTreeSet::new(),
+            old,
+            slots: BTreeMap::new(),
             watched: Vec::new(),
-            problems: Problems::new(),
-            passed,
+            owner: owner::Traces::default(),
+            passed: self.noted(Note::Passed).unwrap_or_default(),
+            report: Report::default(),
+            published: None,
         };
+        run.recall().await.context(ProjectFailure::NoDocker)?;
         let mut terminate = signal(SignalKind::terminate())?;
         self.set("cgroup.freeze", "0")?;
-        let serve = async {
-            run.start(options, &old).await?;
-            run.serve(&written, &info, surroundings).await
-        };
+        let (changed, changes) = watch::channel(());
         let outcome = tokio::select! {
             _ = terminate.recv() => Ok(()),
-            outcome = serve => outcome,
+            outcome = run.serve(changes) => outcome,
+            never = adoption::follow(&book, &changed) => match never {},
         };
         // What is left is killed.
         let _ = sd_notify::notify(&[NotifyState::Stopping]);
         let stopped = tokio::time::timeout(run.settings.stop_timeout, run.stop()).await.unwrap_or(Ok(()));
-        outcome.and(stopped).map_err(|error| anyhow!(reason::without_secrets(&format!("{error:#}"), &model)))
-    }
-
-    /// Whether the main process of a container is in the slice; `None` if it has ended.
-    pub(super) fn has_in_slice(&self, container: &Container) -> Option<bool> {
-        Some(Path::new(&cgroups::of_process(container.state.pid)?).starts_with(self.group()))
+        let hidden = |error| anyhow!(reason::without_secrets(&format!("{error:#}"), &run.prepared.model));
+        outcome.and(stopped).map_err(hidden)
     }
 }
 
 /// A project from its start to its stop.
 struct Run<'a> {
     project: &'a Project,
-    model: &'a Model,
+    book: &'a Mutex<Book>,
+    prepared: Prepared,
     /// The slice, as Docker names it.
     parent: String,
+    info: Info,
     settings: Settings,
+    /// For the first call of Compose.
+    options: &'static [&'static str],
+    begun: Instant,
+    is_ready: bool,
+    /// When an operator has asked for this start, as a Unix time in milliseconds.
+    asked: Option<i64>,
+    /// The services that have run before with their present image.
+    served: BTreeSet<String>,
+    /// The containers of earlier runs.
+    old: Vec<Container>,
+    /// By service.
+    slots: BTreeMap<String, Slot>,
     watched: Vec<Watched>,
-    /// As they were noted last.
-    problems: Problems,
+    owner: owner::Traces,
     passed: BTreeSet<String>,
+    /// As they were noted last.
+    report: Report,
+    published: Option<Version>,
 }
 
 impl Run<'_> {
-    /// Compose does not wait for the conditions of `depends_on`: it would give up on a container that is about to be restarted.
-    async fn start(&mut self, options: &[&str], old: &[Container]) -> Result<()> {
-        let mut stages = plan::stages(self.model);
-        while !stages.is_empty() {
-            let Some(index) = self.next_stage(&stages).await else {
-                sleep(WATCH_INTERVAL).await;
-                self.tend().await?;
-                continue;
-            };
-            let Stage { services, .. } = stages.remove(index);
-            self.project.forget(Note::Failure);
-            self.project.up(self.model, &self.parent, options, &services, old).await?;
-            let all =
-                docker::containers_of_name(self.model.name()).await.context(ProjectFailure::NoDocker)?;
-            for container in all.into_iter().filter(|it| services.contains(&it.service())) {
-                let (service, has_passed) =
-                    (self.model.service(container.service()), self.passed.contains(&container.id));
-                self.watched.push(Watched::new(container, service, has_passed));
-            }
-            self.tend().await?;
-        }
-        Ok(())
-    }
-
-    /// The first stage that has nothing to wait for.
-    async fn next_stage(&mut self, stages: &[Stage<'_>]) -> Option<usize> {
-        let mut unmet = BTreeSet::new();
-        for need in stages.iter().flat_map(|it| &it.needs).collect::<BTreeSet<_>>() {
-            for watched in self.watched.iter_mut().filter(|it| it.container.service() == need.service) {
-                if !watched.meets(*need).await {
-                    unmet.insert(*need);
-                    // For the case that the start times out.
-                    let state = watched.problem().map_or_else(|| "starting".to_owned(), String::from);
-                    self.project.note(Note::Failure, &format!("{}: {state}", need.service));
-                }
-            }
-        }
-        // A stage also has the needs of those before it, so it cannot overtake one that it needs.
-        stages.iter().position(|it| it.needs.is_disjoint(&unmet))
-    }
-
     /// Only returns with an error.
-    async fn serve(&mut self, written: &Model, info: &Info, surroundings: Surroundings) -> Result<()> {
-        let version =
-            Version::of(written, info, surroundings, self.watched.iter().map(|it| &it.container)).await;
-        let version = version.context(ProjectFailure::NoDocker)?;
-        self.project.note(Note::Networks, &version.networks);
-        self.project.note(Note::LastVersion, &version);
-        self.project.note(Note::Version, &version);
-        let mut is_ready = false;
+    async fn serve(&mut self, mut changes: watch::Receiver<()>) -> Result<()> {
+        let mut has_changed = false;
         loop {
-            ensure!(!self.watched.iter().all(Watched::is_done), ProjectFailure::NothingRuns);
-            if !std::mem::replace(&mut is_ready, true) {
-                sd_notify::notify(&[NotifyState::Ready])?;
-            }
-            sleep(WATCH_INTERVAL).await;
-            self.tend().await?;
+            self.tend(has_changed).await?;
+            has_changed = tokio::time::timeout(WATCH_INTERVAL, changes.changed()).await.is_ok();
         }
     }
 
-    async fn tend(&mut self) -> Result<()> {
-        // A database that creates its files passes its check for a moment before it serves.
-        let is_early = self.watched.iter().any(Watched::is_ahead_of_docker);
-        let each =
-            self.watched.iter_mut().map(|it| it.tend(self.project, self.settings.start_timeout, is_early));
-        try_join_all(each).await?;
-        let problems = self
-            .watched
-            .iter()
-            .filter_map(|it| Some((it.container.service().to_owned(), it.problem()?)))
-            .collect();
-        if self.problems != problems {
-            self.problems = problems;
-            self.project.note(Note::Problems, &self.problems);
-        }
-        for watched in self.watched.iter().filter(|it| it.has_passed()) {
-            if self.passed.insert(watched.container.id.clone()) {
-                self.project.note(Note::Passed, &self.passed);
-            }
-        }
-        Ok(())
+    /// Whether a service must not start on this node now, because it would not find its data.
+    #[expect(clippy::unused_async)]
+    async fn lacks(&self, _service: &str) -> bool {
+        false
     }
 
     /// The containers are not removed: that would delete their files, and lose their anonymous volumes.
     async fn stop(&self) -> Result<()> {
-        if self.model.services().any(|(_, it)| !it["pre_stop"].is_null()) {
-            return self.model.run(&self.parent, &["stop"]).await;
+        let (model, mut book) = (&self.prepared.model, self.book.lock().await);
+        let all = book.look().await.context(ProjectFailure::NoDocker)?;
+        if model.services().any(|(_, it)| !it["pre_stop"].is_null()) {
+            model.run(&self.parent, &["stop"]).await?;
         }
-        let (limit, needed) = (self.settings.stop_timeout, plan::stop_timeout(self.model));
+        let (limit, needed) = (self.settings.stop_timeout, plan::stop_timeout(model));
         if limit < needed {
             warn!(?limit, ?needed, "stop_timeout may cut the project's grace periods short");
         }
-        let all = self.project.containers(self.model).await.context(ProjectFailure::NoDocker)?;
-        for stops in plan::stops(self.model, limit) {
-            let each = all.iter().filter_map(|it| {
+        let others = Vec::from_iter(all.iter().map(Container::service).filter(|it| !model.has_service(it)));
+        for stops in plan::stops(model, limit, &others) {
+            let each = all.iter().filter(|it| it.state.running).filter_map(|it| {
                 let stop = stops.get(it.service())?;
                 Some(async {
                     sleep(stop.delay).await;
@@ -269,6 +253,8 @@ impl Run<'_> {
                 warn!(%error, "cannot stop a container");
             }
         }
+        owner::bring_in_volumes(&self.prepared.written, &self.info, &self.settings, &book.record.adopted)
+            .await;
         Ok(())
     }
 }

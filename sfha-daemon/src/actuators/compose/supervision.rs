@@ -1,13 +1,13 @@
-//! Decides when a container is restarted, and when it has failed for good. The caller supplies observations and the
+//! Decides when a container is restarted, and when it is broken. The caller supplies observations and the
 //! time: this module does no IO.
 
 use std::time::Duration;
 
-use anyhow::{Result, ensure};
 use serde_json::Value;
 use sfha_proto::status::ContainerProblem;
 use tokio::time::Instant;
 
+use super::standing::Standing;
 use crate::io::docker::Health;
 
 /// As in Docker: the pause before a restart doubles, and begins anew after a run of this length.
@@ -17,13 +17,12 @@ const FIRST_PAUSE: Duration = Duration::from_millis(100);
 /// Docker pauses for up to a minute, during which an application would not see that its database is back.
 const LONGEST_PAUSE: Duration = Duration::from_secs(2);
 
+/// A container that is broken gets Docker's own limit, so that it does not keep a processor busy.
+const LONGEST_PAUSE_IF_BROKEN: Duration = Duration::from_secs(60);
+
 /// After a run of this length, the container's earlier exits are forgotten.
 /// A large application takes long to fail at its start.
 const RECOVERED: Duration = Duration::from_secs(60);
-
-/// Added to the pause of a container that an operator has stopped. An operator's `compose up` stops a container and
-/// then starts its successor, and the two must not write to one Docker volume.
-const OPERATOR_PAUSE: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Policy {
@@ -38,12 +37,11 @@ impl Policy {
         let usual = if deployed.is_object() { "any" } else { "no" };
         let text = deployed["condition"].as_str().or(service["restart"].as_str()).unwrap_or(usual);
         let (name, attempts) = text.split_once(':').unwrap_or((text, ""));
-        let attempts = attempts
-            .parse()
-            .ok()
-            .or(deployed["max_attempts"].as_u64())
-            .filter(|it| *it > 0)
-            .unwrap_or(u64::MAX);
+        Self::named(name, attempts.parse().ok().or(deployed["max_attempts"].as_u64()))
+    }
+
+    pub fn named(name: &str, attempts: Option<u64>) -> Self {
+        let attempts = attempts.filter(|it| *it > 0).unwrap_or(u64::MAX);
         match name {
             "always" | "unless-stopped" | "any" => Self::Always,
             "on-failure" => Self::OnFailure { attempts },
@@ -62,26 +60,37 @@ impl Policy {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Life {
-    Running { since: Instant },
-    Pausing { until: Instant },
-    Done,
+    Running {
+        since: Instant,
+    },
+    /// sfha restarts it at that time.
+    Pausing {
+        until: Instant,
+    },
+    /// It has ended, and its policy asks for no restart.
+    Ended {
+        code: i64,
+    },
+    /// Only its owner starts it again.
+    Stopped,
 }
 
 #[derive(Debug, Clone, Copy)]
 pub enum Observation {
-    /// The container's process is in the project's slice.
+    /// The container's process still exists.
     Runs,
     Checked(Health),
-    /// The container has exited. If it `is_early`, it was started before Docker had found its dependency healthy, and
-    /// it is restarted after any failure.
+    /// The container has exited by itself. If it `is_early`, it was started before Docker had found its dependency
+    /// healthy, and it is restarted after any failure.
     Ended {
         code: i64,
         is_early: bool,
     },
-    /// A client of Docker has caused the exit that was just observed.
-    StoppedByOperator,
-    /// sfha has stopped the container, so that its restart joins the new network of another container.
-    LostNetwork,
+    /// A client of Docker has stopped or paused the container, or has created it without a start.
+    StoppedByOwner,
+    StartedByOwner,
+    /// A restart that is due has to wait for this long, because the container lacks its data.
+    Held(Duration),
     Restarted,
 }
 
@@ -91,23 +100,31 @@ pub struct Supervision {
     /// A health check that has never passed is often wrong itself.
     pub has_passed: bool,
     pub has_completed: bool,
-    policy: Policy,
+    pub policy: Policy,
+    is_held: bool,
+    /// For how long the container may be in trouble before it is broken.
+    limit: Duration,
     restarts: u64,
     pause: Duration,
     ending_since: Option<Instant>,
+    /// The last exit code of a container that has kept ending for as long as the limit.
+    lasting_exit: Option<i64>,
     unhealthy_since: Option<Instant>,
 }
 
 impl Supervision {
-    pub fn new(policy: Policy, has_passed: bool, now: Instant) -> Self {
+    pub fn new(policy: Policy, has_passed: bool, limit: Duration, now: Instant) -> Self {
         Self {
             life: Life::Running { since: now },
             has_passed,
             has_completed: false,
             policy,
+            is_held: false,
+            limit,
             restarts: 0,
             pause: FIRST_PAUSE,
             ending_since: None,
+            lasting_exit: None,
             unhealthy_since: None,
         }
     }
@@ -116,63 +133,76 @@ impl Supervision {
         matches!(self.life, Life::Running { since } if now - since >= length)
     }
 
-    pub fn has_been_ending_for(&self, limit: Duration, now: Instant) -> bool {
-        self.ending_since.is_some_and(|since| now - since >= limit)
+    fn has_lasted(&self, since: Option<Instant>, now: Instant) -> bool {
+        since.is_some_and(|since| now - since >= self.limit)
     }
 
-    pub fn problem(&self, is_frozen: bool, now: Instant) -> Option<ContainerProblem> {
-        if self.life == Life::Done {
-            None
-        } else if self.ending_since.is_some() && !self.has_run_for(STABLE, now) {
-            Some(ContainerProblem::Restarting)
-        } else {
-            (self.unhealthy_since.is_some() || is_frozen).then_some(ContainerProblem::Unhealthy)
+    fn stays_unhealthy(&self, now: Instant) -> bool {
+        self.has_passed && self.has_lasted(self.unhealthy_since, now)
+    }
+
+    pub fn is_restart_due(&self, now: Instant) -> bool {
+        matches!(self.life, Life::Pausing { until } if until <= now) || self.stays_unhealthy(now)
+    }
+
+    pub fn standing(&self, now: Instant) -> Standing {
+        let is_restarting = self.ending_since.is_some() && !self.has_run_for(STABLE, now);
+        let exited = |problem, code| Standing::Broken(problem, format!("exited ({code})"));
+        match (self.life, self.lasting_exit) {
+            (Life::Stopped, _) => Standing::Left(ContainerProblem::Stopped),
+            (Life::Pausing { .. }, _) if self.is_held => Standing::Lacking(ContainerProblem::NoData),
+            (Life::Ended { code: 0 }, _) => Standing::Done,
+            (Life::Ended { code }, _) => exited(ContainerProblem::Failed, code),
+            (_, Some(code)) if is_restarting => exited(ContainerProblem::Restarting, code),
+            _ if is_restarting => Standing::Troubled(ContainerProblem::Restarting),
+            _ if self.stays_unhealthy(now) => {
+                Standing::Broken(ContainerProblem::Unhealthy, "unhealthy".to_owned())
+            }
+            _ if self.unhealthy_since.is_some() => Standing::Troubled(ContainerProblem::Unhealthy),
+            _ => Standing::Runs,
         }
     }
 
-    /// Records an observation.
-    /// Fails if the container has been in trouble for longer than `limit`, or has failed and is not restarted.
-    pub fn observe(&mut self, observation: Observation, limit: Duration, now: Instant) -> Result<()> {
+    pub fn observe(&mut self, observation: Observation, now: Instant) {
         match observation {
-            Observation::Runs if self.has_run_for(RECOVERED, now) => self.ending_since = None,
-            Observation::Runs => {}
-            Observation::Checked(Health::Unhealthy) => {
-                let since = *self.unhealthy_since.get_or_insert(now);
-                ensure!(!self.has_passed || now - since < limit, "unhealthy");
+            Observation::Runs if self.has_run_for(RECOVERED, now) => {
+                (self.ending_since, self.lasting_exit) = (None, None);
             }
+            Observation::Runs => {}
+            Observation::Checked(Health::Unhealthy) => drop(self.unhealthy_since.get_or_insert(now)),
             Observation::Checked(health) => {
                 self.has_passed |= health == Health::Healthy;
                 self.unhealthy_since = None;
             }
-            Observation::Ended { code, is_early } => self.ended(code, is_early, limit, now)?,
-            Observation::StoppedByOperator => {
-                if let Life::Pausing { until } = &mut self.life {
-                    *until += OPERATOR_PAUSE;
-                }
+            Observation::Ended { code, is_early } => self.ended(code, is_early, now),
+            Observation::StoppedByOwner => (self.life, self.unhealthy_since) = (Life::Stopped, None),
+            Observation::StartedByOwner => *self = Self::new(self.policy, self.has_passed, self.limit, now),
+            Observation::Held(time) => {
+                (self.life, self.is_held) = (Life::Pausing { until: now + time }, true)
             }
-            Observation::LostNetwork => self.life = Life::Pausing { until: now },
-            Observation::Restarted => self.life = Life::Running { since: now },
+            Observation::Restarted => {
+                (self.life, self.unhealthy_since, self.is_held) = (Life::Running { since: now }, None, false);
+            }
         }
-        Ok(())
     }
 
-    fn ended(&mut self, code: i64, is_early: bool, limit: Duration, now: Instant) -> Result<()> {
+    fn ended(&mut self, code: i64, is_early: bool, now: Instant) {
         let restarts = self.policy.restarts(code, self.restarts) || (is_early && code != 0);
         let was_stable = self.has_run_for(STABLE, now);
         // A clean exit after a stable run is no trouble: a job may repeat itself by `restart: always`.
         if code != 0 || (restarts && !was_stable) {
             self.ending_since.get_or_insert(now);
-            ensure!(restarts && !self.has_been_ending_for(limit, now), "exited ({code})");
+            self.lasting_exit = self.has_lasted(self.ending_since, now).then_some(code);
         }
         if was_stable {
             self.pause = FIRST_PAUSE;
         }
         self.has_completed |= code == 0;
         self.unhealthy_since = None;
-        self.life = if restarts { Life::Pausing { until: now + self.pause } } else { Life::Done };
+        self.life = if restarts { Life::Pausing { until: now + self.pause } } else { Life::Ended { code } };
         self.restarts += u64::from(!is_early);
-        self.pause = LONGEST_PAUSE.min(self.pause * 2);
-        Ok(())
+        let longest = if self.lasting_exit.is_some() { LONGEST_PAUSE_IF_BROKEN } else { LONGEST_PAUSE };
+        self.pause = longest.min(self.pause * 2);
     }
 }
 
@@ -180,7 +210,7 @@ impl Supervision {
 mod tests {
     use serde_json::json;
 
-    use super::Observation::{Checked, Ended, Restarted, Runs, StoppedByOperator};
+    use super::Observation::{Checked, Ended, Restarted, Runs, StartedByOwner, StoppedByOwner};
     use super::*;
 
     const CRASH: Observation = Ended { code: 1, is_early: false };
@@ -191,36 +221,44 @@ mod tests {
     /// Plays observations, each at its given second, with a limit of 30 s. Describes the container's final state.
     fn outcome(policy: Policy, story: &[(u64, Observation)]) -> String {
         let begun = Instant::now();
-        let (mut container, mut now) = (Supervision::new(policy, false, begun), begun);
+        let (mut container, mut now) =
+            (Supervision::new(policy, false, Duration::from_secs(30), begun), begun);
         for (second, observation) in story {
             now = begun + Duration::from_secs(*second);
-            if let Err(error) = container.observe(*observation, Duration::from_secs(30), now) {
-                return format!("failed: {error}");
-            }
+            container.observe(*observation, now);
         }
-        match container.life {
-            Life::Running { .. } => container.problem(false, now).map_or("runs".into(), String::from),
-            Life::Pausing { until } => format!("pauses {:?}", until - now),
-            Life::Done => "done".into(),
+        match (container.standing(now), container.life) {
+            (Standing::Broken(_, reason), _) => format!("broken: {reason}"),
+            (_, Life::Pausing { until }) => format!("pauses {:?}", until - now),
+            (Standing::Done, _) => "done".into(),
+            (standing, _) => {
+                assert!(!container.is_restart_due(now), "{story:?}");
+                standing.problem().map_or("runs".into(), String::from)
+            }
         }
     }
 
     #[test]
-    fn a_container_only_fails_for_good_after_lasting_trouble() {
+    fn a_container_is_only_broken_after_lasting_trouble_and_never_by_its_owner() {
         use Policy::{Always, Never};
         for (policy, story, expected) in [
             (Never, &[(1, EXIT)][..], "done"),
-            (Never, &[(1, CRASH)], "failed: exited (1)"),
+            (Never, &[(1, CRASH)], "broken: exited (1)"),
+            (Never, &[(1, CRASH), (2, StartedByOwner)], "runs"),
             (Never, &[(1, Ended { code: 1, is_early: true })], "pauses 100ms"),
             (Always, &[(1, CRASH), (2, Restarted), (11, Runs)], "restarting"),
             (Always, &[(1, CRASH), (2, Restarted), (12, Runs)], "runs"),
             (Always, &[(1, CRASH), (2, Restarted), (3, CRASH)], "pauses 200ms"),
-            (Always, &[(1, CRASH), (2, Restarted), (61, Runs), (61, CRASH)], "failed: exited (1)"),
+            (Always, &[(1, CRASH), (2, Restarted), (61, Runs), (61, CRASH)], "broken: exited (1)"),
+            (Always, &[(1, CRASH), (2, Restarted), (40, CRASH), (41, Restarted), (51, Runs)], "runs"),
             (Always, &[(1, CRASH), (2, Restarted), (62, Runs), (62, CRASH)], "pauses 100ms"),
             (Always, &[(20, EXIT), (21, Restarted), (55, EXIT)], "pauses 100ms"),
-            (Always, &[(20, EXIT), (20, StoppedByOperator)], "pauses 10.1s"),
+            (Always, &[(20, StoppedByOwner), (9999, Runs)], "stopped"),
+            (Always, &[(20, CRASH), (20, StoppedByOwner), (9999, Runs)], "stopped"),
+            (Always, &[(1, CRASH), (1, StoppedByOwner), (99, StartedByOwner), (99, CRASH)], "pauses 100ms"),
+            (Always, &[(1, GOOD), (2, BAD), (3, StoppedByOwner), (99, Runs)], "stopped"),
             (Always, &[(1, BAD), (99, BAD)], "unhealthy"),
-            (Always, &[(1, GOOD), (2, BAD), (32, BAD)], "failed: unhealthy"),
+            (Always, &[(1, GOOD), (2, BAD), (32, Runs)], "broken: unhealthy"),
             (Always, &[(1, GOOD), (2, BAD), (3, GOOD), (32, BAD)], "unhealthy"),
         ] {
             assert_eq!(outcome(policy, story), expected, "{policy:?} {story:?}");

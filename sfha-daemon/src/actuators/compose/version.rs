@@ -9,10 +9,11 @@ use serde::{Deserialize, Serialize};
 use super::inputs::Digest;
 use super::model::Model;
 use super::networks;
+use super::record::Record;
 use super::surroundings::Surroundings;
+use crate::io::docker::Info;
 use crate::io::docker::images::{self, Image};
 use crate::io::docker::networks::Network;
-use crate::io::docker::{Container, Info};
 
 /// What a transfer of an image leaves free on Docker's disk.
 const RESERVE_BYTES: u64 = 256 << 20;
@@ -36,6 +37,9 @@ pub struct Version {
     pub(super) networks: Vec<Network>,
     #[serde(default)]
     pub(super) surroundings: Surroundings,
+    /// The owner has removed all its containers, so a node needs nothing to take it over.
+    #[serde(default)]
+    pub(super) is_removed: bool,
 }
 
 impl fmt::Debug for Version {
@@ -45,30 +49,20 @@ impl fmt::Debug for Version {
 }
 
 impl Version {
-    pub(super) async fn of(
-        model: &Model,
-        info: &Info,
-        surroundings: Surroundings,
-        containers: impl Iterator<Item = &Container>,
-    ) -> io::Result<Self> {
-        let mut all = BTreeMap::new();
-        for container in containers {
-            all.extend(
-                images::inspect(&container.image)
-                    .await?
-                    .map(|image| (model.image_of(container.service()), image)),
-            );
-        }
-        if info.uses_containerd_store() {
-            all.values_mut().for_each(|it: &mut Image| it.bytes = it.bytes.saturating_mul(COMPRESSION));
-        }
-        Ok(Self {
+    pub(super) async fn of(model: &Model, info: &Info, surroundings: Surroundings, record: &Record) -> Self {
+        Self {
             resolved: model.digest(),
             files: model.inputs.is_complete.then_some(model.inputs.digest),
-            images: all,
+            images: images_of(record, info),
             networks: networks::of_holder(model).await,
             surroundings,
-        })
+            is_removed: record.is_removed(),
+        }
+    }
+
+    /// Whether it still says what the record of its run says.
+    pub(super) fn is_of(&self, record: &Record, info: &Info) -> bool {
+        self.is_removed == record.is_removed() && self.images == images_of(record, info)
     }
 
     /// Whether two nodes have run the same files with the same images.
@@ -81,6 +75,18 @@ impl Version {
     pub(super) fn has_files_of(&self, model: &Model) -> bool {
         self.files == Some(model.inputs.digest) || self.resolved == model.digest()
     }
+}
+
+/// Of two images with one name, the newer one counts: it may meet the files of both.
+fn images_of(record: &Record, info: &Info) -> BTreeMap<String, Image> {
+    let is_gone = |service| record.stops.get(service).is_some_and(|it| it.is_removed && it.has_lasted);
+    let needed = record.images.iter().filter(|(service, _)| !is_gone(*service));
+    let mut all = Vec::from_iter(needed.map(|(_, it)| (it.name.clone(), it.image.clone())));
+    all.sort_by_key(|(_, image)| image.built);
+    if info.uses_containerd_store() {
+        all.iter_mut().for_each(|(_, it)| it.bytes = it.bytes.saturating_mul(COMPRESSION));
+    }
+    all.into_iter().collect()
 }
 
 /// The name for an image from another node. Only a registry can give it one with a digest.

@@ -1,52 +1,38 @@
-//! One container of a running project: asks Docker about it, and restarts it when its [`Supervision`] says so.
+//! One container of a running project: follows what Docker says of it, and restarts it when its [`Supervision`] says so.
 //!
 //! Docker's own restarts are turned off, because they would go on after sfha has given the project to another node.
 
-use std::time::Duration;
+use std::io;
 
-use anyhow::{Context as _, Result, ensure};
-use serde_json::Value;
-use sfha_proto::status::ContainerProblem;
-use sfha_proto::status::ProjectFailure;
 use tokio::time::Instant;
-use tracing::info;
+use tracing::{info, warn};
 
-use super::Project;
-use super::plan::{Need, Until};
-use super::supervision::{Life, Observation, Policy, Supervision};
+use super::plan::Until;
+use super::supervision::{Life, Observation, Supervision};
 use crate::io::cgroups;
-use crate::io::docker::{self, Container, Health};
-
-const HEALTH_INTERVAL: Duration = Duration::from_secs(2);
+use crate::io::docker::{self, Container, Health, Phase};
 
 pub struct Watched {
     pub container: Container,
-    supervision: Supervision,
+    pub supervision: Supervision,
     /// sfha has run its check with success, ahead of Docker.
     has_passed_early: bool,
-    inspected: Instant,
+    /// sfha itself has asked it to stop since its last start.
+    is_stopped_by_sfha: bool,
     /// The main process of the other container whose network this one shares.
     network_owner: Option<u32>,
 }
 
 impl Watched {
-    pub fn new(container: Container, service: &Value, has_passed: bool) -> Self {
-        let now = Instant::now();
+    /// The container counts as running until the first [`Watched::update`].
+    pub fn new(container: Container, supervision: Supervision) -> Self {
         Self {
             container,
-            supervision: Supervision::new(Policy::of(service), has_passed, now),
+            supervision,
             has_passed_early: false,
-            inspected: now,
+            is_stopped_by_sfha: false,
             network_owner: None,
         }
-    }
-
-    pub fn has_passed(&self) -> bool {
-        self.supervision.has_passed
-    }
-
-    pub fn is_done(&self) -> bool {
-        self.supervision.life == Life::Done
     }
 
     /// Compose would still hold back what waits for this container.
@@ -54,116 +40,104 @@ impl Watched {
         self.has_passed_early && self.container.health() == Health::Starting
     }
 
-    pub fn problem(&self) -> Option<ContainerProblem> {
-        self.supervision.problem(cgroups::is_frozen(self.container.state.pid), Instant::now())
+    /// Whether its process has ended since the last update. This needs no answer from Docker.
+    pub fn has_ended(&self) -> bool {
+        self.container.state.running && cgroups::of_process(self.container.state.pid).is_none()
     }
 
-    pub async fn meets(&mut self, need: Need<'_>) -> bool {
-        let is_met = match need.until {
+    pub async fn meets(&mut self, until: Until) -> bool {
+        match until {
             Until::Started => true,
             Until::Completed => self.supervision.has_completed,
+            Until::Healthy if !self.container.state.running => false,
             Until::Healthy if matches!(self.container.health(), Health::Healthy | Health::Unchecked) => true,
             Until::Healthy => {
                 self.has_passed_early =
                     self.has_passed_early || self.container.passes_check().await.unwrap_or(false);
                 self.has_passed_early
             }
-        };
-        is_met || (!need.is_required && (self.is_done() || self.problem().is_some()))
+        }
     }
 
-    /// Looks at the container once, and restarts it when that is due. Fails if the container has failed for good. A
-    /// running container needs no answer from Docker.
-    pub async fn tend(&mut self, project: &Project, limit: Duration, is_early: bool) -> Result<()> {
-        match self.supervision.life {
-            Life::Running { .. } if project.has_in_slice(&self.container) == Some(true) => {
-                self.observe(Observation::Runs, limit)?;
-                self.judge_health(limit).await?;
-                self.follow_network(limit).await?;
-            }
-            Life::Running { since } => {
-                self.inspect().await?;
-                let is_outside = project.has_in_slice(&self.container) == Some(false);
-                ensure!(!is_outside, "{}: {}", self.container.name, ProjectFailure::Escaped);
-                // Docker learns of the end a moment later, and an operator may have restarted it.
-                if !self.container.state.running {
-                    let code = self.container.state.exit_code;
-                    info!(service = self.container.service(), code, "a container has ended");
-                    self.has_passed_early = false;
-                    self.observe(Observation::Ended { code, is_early }, limit)?;
-                    if !self.is_done()
-                        && docker::was_asked_to_stop(&self.container.id, since.elapsed())
-                            .await
-                            .unwrap_or(true)
-                    {
-                        self.observe(Observation::StoppedByOperator, limit)?;
-                    }
-                }
-            }
-            Life::Pausing { until } if until <= Instant::now() => {
-                let (service, foreign) = (self.container.service(), project.foreign().await?);
-                ensure!(
-                    foreign.iter().all(|it| it.service() != service),
-                    "{service}: {}",
-                    ProjectFailure::Replaced
-                );
-                self.observe(Observation::Restarted, limit)?;
-                let started = docker::start(&self.container.id).await;
-                // It may share the network of a container that is restarting, too.
-                if self.supervision.has_been_ending_for(limit, Instant::now()) {
-                    started?;
-                }
-                self.inspect().await?;
-            }
-            Life::Pausing { .. } | Life::Done => {}
+    /// Takes what Docker says of the container now. Returns whether its owner has started it.
+    pub async fn update(&mut self, now: Container, is_early: bool) -> io::Result<bool> {
+        let before = std::mem::replace(&mut self.container, now).state;
+        let (state, life) = (&self.container.state, self.supervision.life);
+        let is_held = matches!(state.status, Phase::Created | Phase::Paused);
+        let is_started = state.started_at != before.started_at
+            || (state.running && !is_held && !matches!(life, Life::Running { .. }));
+        if is_started {
+            (self.has_passed_early, self.is_stopped_by_sfha) = (false, false);
+            self.observe(Observation::StartedByOwner);
+        }
+        if is_held {
+            self.observe(Observation::StoppedByOwner);
+        } else if self.container.state.running {
+            self.observe(Observation::Checked(self.container.health()));
+        } else if matches!(self.supervision.life, Life::Running { .. }) && !self.notice_stop().await? {
+            let code = self.container.state.exit_code;
+            info!(service = self.container.service(), code, "a container has ended");
+            self.has_passed_early = false;
+            self.observe(Observation::Ended { code, is_early });
+        }
+        Ok(is_started)
+    }
+
+    /// Returns whether the owner has stopped the container.
+    async fn notice_stop(&mut self) -> io::Result<bool> {
+        let is_stopped = !self.is_stopped_by_sfha && self.container.was_asked_to_stop().await?;
+        if is_stopped {
+            info!(
+                service = self.container.service(),
+                "a container was stopped outside sfha, and stays stopped"
+            );
+            self.observe(Observation::StoppedByOwner);
+        }
+        Ok(is_stopped)
+    }
+
+    /// Starts a container that has ended, or stops and starts one that runs.
+    pub async fn restart(&mut self, is_early: bool) -> io::Result<()> {
+        let outcome = if self.container.state.running {
+            info!(service = self.container.service(), "restarting a container");
+            self.is_stopped_by_sfha = true;
+            docker::restart(&self.container.id).await
+        } else if self.notice_stop().await? {
+            // Docker reports a stop a moment after the container's end.
+            return Ok(());
+        } else {
+            docker::start(&self.container.id).await
+        };
+        if let Err(error) = outcome {
+            // It may share the network of a container that is restarting, too.
+            warn!(service = self.container.service(), %error, "cannot restart a container");
+        }
+        self.observe(Observation::Restarted);
+        if let Some(now) = docker::container(&self.container.id).await? {
+            self.is_stopped_by_sfha &= now.state.started_at == self.container.state.started_at;
+            self.container.state.started_at.clone_from(&now.state.started_at);
+            self.update(now, is_early).await?;
         }
         Ok(())
     }
 
-    /// Stops this container for a restart if the container whose network it shares has restarted. That container gets a
-    /// new network, and Docker leaves this one in the old network, without any interface.
-    async fn follow_network(&mut self, limit: Duration) -> Result<()> {
-        let Some(name) = self.container.host_config.network_mode.strip_prefix("container:") else {
-            return Ok(());
+    /// Whether the container whose network this one shares has restarted. That container gets a new network, and
+    /// Docker leaves this one in the old network, without any interface.
+    pub async fn has_lost_network(&mut self) -> bool {
+        let name = self.container.host_config.network_mode.strip_prefix("container:");
+        let Some(name) = name.filter(|_| matches!(self.supervision.life, Life::Running { .. })) else {
+            return false;
         };
         let network = |pid: u32| std::fs::read_link(format!("/proc/{pid}/ns/net")).ok();
         if self.network_owner.is_some_and(|pid| network(pid).is_some()) {
-            return Ok(());
+            return false;
         }
-        let Ok(Some(owner)) = docker::container(name).await else { return Ok(()) };
+        let Ok(Some(owner)) = docker::container(name).await else { return false };
         self.network_owner = Some(owner.state.pid);
-        if network(owner.state.pid)
-            .zip(network(self.container.state.pid))
-            .is_some_and(|(new, own)| new != own)
-        {
-            info!(service = self.container.service(), "restarting a container that has lost its network");
-            docker::stop(&self.container.id, limit).await?;
-            self.observe(Observation::LostNetwork, limit)?;
-        }
-        Ok(())
+        network(owner.state.pid).zip(network(self.container.state.pid)).is_some_and(|(new, own)| new != own)
     }
 
-    async fn inspect(&mut self) -> Result<()> {
-        let now = docker::container(&self.container.id).await;
-        self.inspected = Instant::now();
-        self.container = now
-            .context(ProjectFailure::NoDocker)?
-            .with_context(|| format!("{}: {}", self.container.service(), ProjectFailure::Removed))?;
-        Ok(())
-    }
-
-    async fn judge_health(&mut self, limit: Duration) -> Result<()> {
-        let is_due =
-            self.container.health() != Health::Unchecked && self.inspected.elapsed() >= HEALTH_INTERVAL;
-        if !is_due || self.inspect().await.is_err() {
-            return Ok(());
-        }
-        self.observe(Observation::Checked(self.container.health()), limit)
-    }
-
-    fn observe(&mut self, observation: Observation, limit: Duration) -> Result<()> {
-        self.supervision
-            .observe(observation, limit, Instant::now())
-            .with_context(|| self.container.service().to_owned())
+    pub fn observe(&mut self, observation: Observation) {
+        self.supervision.observe(observation, Instant::now());
     }
 }

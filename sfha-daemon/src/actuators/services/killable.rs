@@ -68,10 +68,8 @@ pub async fn groups(systemd: &Systemd, unit: &str) -> Result<Result<Vec<PathBuf>
 
 fn folders(parts: &[Part]) -> Result<Vec<PathBuf>, Gap> {
     root().ok_or(Gap::Kernel)?;
-    let containers = parts.first().and_then(|part| match ServiceKind::of(&part.unit) {
-        ServiceKind::Compose(location) => Project::at(location).group_folder(),
-        ServiceKind::Systemd | ServiceKind::Ocf(_) => None,
-    });
+    let containers =
+        parts.first().and_then(|it| Project::of(&it.unit)).into_iter().flat_map(|it| it.group_folders());
     Ok(judge(parts)?.iter().filter_map(|group| folder(group)).chain(containers).collect())
 }
 

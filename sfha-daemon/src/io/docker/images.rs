@@ -7,6 +7,7 @@ use std::time::Duration;
 use futures_util::TryStreamExt as _;
 use http_body_util::StreamBody;
 use hyper::body::Frame;
+use jiff::Timestamp;
 use reqwest::header::CONTENT_TYPE;
 use reqwest::{Body, Method};
 use serde::{Deserialize, Serialize};
@@ -19,7 +20,7 @@ use tokio::time::timeout;
 use tokio_util::io::ReaderStream;
 
 use super::http::{reader, request, send, text};
-use super::{CHANGE_TIMEOUT, call, escaped, get};
+use super::{CHANGE_TIMEOUT, PROJECT_LABEL, call, escaped, get};
 
 /// Docker packs a whole image before it sends the first byte, and unpacks it after the last.
 const PACK_TIMEOUT: Duration = Duration::from_secs(900);
@@ -50,6 +51,8 @@ pub struct Image {
     pub volumes: Vec<String>,
     /// A digest of its layers and settings. Unlike the ID, it is the same in both of Docker's image stores.
     pub content: Option<[u8; 32]>,
+    /// When it was built, in nanoseconds since 1970.
+    pub built: Option<i64>,
 }
 
 impl Image {
@@ -66,6 +69,7 @@ pub async fn inspect(name: &str) -> io::Result<Option<Image>> {
     Ok(get::<Value>(&format!("/images/{}/json", escaped(name))).await?.map(|it| Image {
         id: text(&it["Id"]),
         content: content(&it),
+        built: text(&it["Created"]).parse().ok().and_then(|it: Timestamp| it.as_nanosecond().try_into().ok()),
         digests: it["RepoDigests"].as_array().into_iter().flatten().map(text).collect(),
         architecture: text(&it["Architecture"]),
         bytes: it["Size"].as_u64().unwrap_or_default(),
@@ -75,6 +79,21 @@ pub async fn inspect(name: &str) -> io::Result<Option<Image>> {
             .flat_map(|all| all.keys().cloned())
             .collect(),
     }))
+}
+
+/// Finds another node's image on this node, whatever its name and its ID are here.
+pub async fn find(wanted: &Image) -> io::Result<Option<Image>> {
+    if let Some(own) = inspect(&wanted.id).await? {
+        return Ok(Some(own));
+    }
+    let second = wanted.built.map(|it| it / 1_000_000_000);
+    let all = get::<Vec<Value>>("/images/json").await?.unwrap_or_default();
+    for id in all.iter().filter(|it| it["Created"].as_i64() == second).filter_map(|it| it["Id"].as_str()) {
+        if let Some(own) = inspect(id).await?.filter(|it| it.is_same(wanted)) {
+            return Ok(Some(own));
+        }
+    }
+    Ok(None)
 }
 
 /// Computes the digest of an image's layers and settings. Empty settings count as absent, because versions of Docker
@@ -89,6 +108,12 @@ fn content(image: &Value) -> Option<[u8; 32]> {
 /// That of this node, as images name it.
 pub async fn architecture() -> io::Result<String> {
     Ok(get::<Value>("/version").await?.unwrap_or_default()["Arch"].as_str().unwrap_or_default().to_owned())
+}
+
+/// Whether a container that is not of that Compose project uses an image.
+pub async fn has_users_outside(id: &str, project: &str) -> io::Result<bool> {
+    let all = get::<Vec<Value>>("/containers/json?all=1").await?.unwrap_or_default();
+    Ok(all.iter().any(|it| it["ImageID"] == id && it["Labels"][PROJECT_LABEL] != project))
 }
 
 /// The image that had this name stays.

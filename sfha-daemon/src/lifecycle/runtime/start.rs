@@ -125,6 +125,7 @@ impl Runtime {
             wanted.clone(),
             proven,
         ));
+        tasks.spawn(compose::follow_maintenance(core.watch_status()));
         tasks.spawn(books.clone().keep(core.watch_state()));
         tasks.spawn(crate::peers::books::follow(api.clone(), books.clone()));
         tasks.spawn(crate::background::homing::follow(core.clone()));

@@ -67,7 +67,8 @@ fn is_service_broken(service: &ServiceStatus, status: &ClusterStatus) -> bool {
 
 fn has_broken_container(service: &ServiceStatus, status: &ClusterStatus) -> bool {
     let is_maintained = status.maintenance || service.maintenance;
-    is_service_degraded(service, status) && !service.container_problems.is_empty() && !is_maintained
+    let is_broken = service.container_problems.values().any(|it| !it.is_meant());
+    is_service_degraded(service, status) && is_broken && !is_maintained
 }
 
 /// Not serving, and not on purpose.

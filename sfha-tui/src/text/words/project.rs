@@ -1,6 +1,6 @@
-//! Why a Compose project has failed.
+//! Why a Compose project has failed, and what to do about its containers.
 
-use sfha_proto::status::ProjectFailure;
+use sfha_proto::status::{ContainerProblem, ProjectFailure, ServiceStatus};
 
 use crate::text::t;
 
@@ -15,14 +15,24 @@ pub fn reason(text: &str) -> String {
         ProjectFailure::NameTaken => t!("project-name-taken"),
         ProjectFailure::NothingRuns => t!("project-nothing-runs"),
         ProjectFailure::Escaped => t!("project-escaped"),
-        ProjectFailure::Replaced => t!("project-replaced"),
-        ProjectFailure::Removed => t!("project-removed"),
         ProjectFailure::DataElsewhere => t!("project-data-elsewhere"),
         ProjectFailure::NoSymlink => t!("project-no-symlink"),
         ProjectFailure::NotMounted => t!("project-not-mounted"),
         ProjectFailure::DamagedApproval => t!("project-damaged-approval"),
+        ProjectFailure::DamagedRecord => t!("project-damaged-record"),
         ProjectFailure::NoControlGroup => t!("project-no-cgroup"),
         ProjectFailure::Other(text) => text,
     };
     Vec::from_iter(text.split(": ").map(part)).join(": ")
+}
+
+/// What an operator can do about the containers of a project that do not run.
+pub fn remedy(service: &ServiceStatus) -> Option<String> {
+    let name = service.name.as_str();
+    let has = |problem| service.container_problems.values().any(|it| *it == problem);
+    if has(ContainerProblem::Stopped) {
+        Some(t!("service-containers-stopped", name = name))
+    } else {
+        has(ContainerProblem::Removed).then(|| t!("service-containers-removed", name = name))
+    }
 }

@@ -2,7 +2,9 @@
 
 use jiff::Timestamp;
 use sfha_proto::replication::CopyState;
-use sfha_proto::status::{ClusterStatus, ResourceProblem, ServiceState, ServiceStatus, VipState, VipStatus};
+use sfha_proto::status::{
+    ClusterStatus, ContainerProblem, ResourceProblem, ServiceState, ServiceStatus, VipState, VipStatus,
+};
 
 use super::{Tone, waiting};
 use crate::text::t;
@@ -67,6 +69,10 @@ impl Start {
         match (&service.state, service.holder.as_deref(), problem) {
             (ServiceState::Active, Some(node), _) if !service.container_problems.is_empty() => {
                 let why = super::service_problem(service).unwrap_or_default();
+                if service.container_problems.values().any(ContainerProblem::has_not_started) {
+                    let why = t!("start-partly", name = name, node = node, why = why);
+                    return Self::Failed { why, remedy: t!("start-remedy-logs", name = name) };
+                }
                 Self::Degraded(t!("service-runs-degraded", name = name, node = node, why = why))
             }
             (ServiceState::Active, Some(node), _)

@@ -13,6 +13,8 @@
 //!
 //! A unit that systemd restarts by itself (`Restart=`) is left to systemd as long as it need not move.
 //!
+//! A check that fails while the owner is at work on the containers of a project counts only after it has passed again.
+//!
 //! In maintenance no failure is judged. What has died by its end counts then.
 
 mod blame;
@@ -415,6 +417,8 @@ impl Local {
             let unhealthy = self.services.is_unhealthy(cx, name);
             if !unhealthy {
                 self.services.tolerated.remove(name);
+            } else if self.conditions.own().with_owner.contains(name) {
+                self.services.tolerated.insert(name.clone());
             }
             if dead {
                 self.fail(cx, out, name, &ResourceProblem::UnitFailed, now);

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::harness::{Lab, NODE_LOST, Slow, UNIT_MARGIN};
+use crate::agreement::condition::Condition;
 use crate::config::resources::{Constraint, Elsewhere, HealthCheck, Probe, Service};
 use crate::{Command, Event, UnitState};
 
@@ -282,6 +283,27 @@ fn an_unhealthy_service_is_started_again_and_its_check_begins_anew() {
     verdict(&mut lab, 1, "ping", Some(false));
     assert_eq!((lab.done.last().map(String::as_str), health(&lab)), (Some("1 restart db"), Some(false)));
     assert_eq!(lab.holders("db"), [1]);
+}
+
+#[test]
+fn a_check_that_fails_while_the_owner_is_at_work_only_counts_once_it_has_passed_again() {
+    let mut lab = lab(|c| drop(c.checks.insert("ping".into(), check(Some("db")))));
+    let owner_works_on = |lab: &mut Lab, names: &[&str]| {
+        let with_owner = names.iter().map(ToString::to_string).collect();
+        lab.tell(
+            1,
+            Event::Condition { condition: Box::new(Condition { with_owner, ..Condition::default() }) },
+        );
+        lab.settle();
+    };
+    owner_works_on(&mut lab, &["db"]);
+    verdict(&mut lab, 1, "ping", Some(false));
+    owner_works_on(&mut lab, &[]);
+    verdict(&mut lab, 1, "ping", Some(false));
+    assert_eq!(status(&lab, "db").failures, 0);
+    verdict(&mut lab, 1, "ping", Some(true));
+    verdict(&mut lab, 1, "ping", Some(false));
+    assert_eq!(status(&lab, "db").failures, 1);
 }
 
 #[test]

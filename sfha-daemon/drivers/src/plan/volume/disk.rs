@@ -62,8 +62,8 @@ pub enum Step<'a> {
     },
     /// Notes in `live` the Compose files with which that generation starts.
     NoteProject(u64),
-    /// Puts back the Compose files that were noted for that generation.
-    RestoreProject(u64),
+    /// Marks a restore in `live`, and puts back the Compose files that were noted for a generation.
+    RestoreProject(Option<u64>),
     /// Mounts the folders of the subvolume at their usual paths.
     Mount(&'a Subvolume),
     Unmount,

@@ -196,10 +196,8 @@ pub fn restore(disk: &impl Disk, name: &str) -> Result<()> {
     begin_from(disk, &source)?;
     complete_from(disk, &present.into())?;
     // A kept snapshot comes back as it is, and so does one of a service that was being repaired.
-    if let Some(chosen) = disk.recorded().snapshots.iter().find(|it| it.label() == name && it.ran != Some(0))
-    {
-        disk.apply(Step::RestoreProject(chosen.generation))?;
-    }
+    let chosen = disk.recorded().snapshots.into_iter().find(|it| it.label() == name && it.ran != Some(0));
+    disk.apply(Step::RestoreProject(chosen.map(|it| it.generation)))?;
     close(disk, 0)?;
     allow_edits(disk)
 }

@@ -133,6 +133,17 @@ fn a_flapping_node_soon_stays_one_incident() {
 }
 
 #[test]
+fn a_container_that_its_owner_has_stopped_is_only_reported_after_an_hour() {
+    for (problem, seconds) in [("restarting", 40), ("stopped", 3500)] {
+        let mut scene = Scene::new();
+        let containers = [("db".into(), [("web".into(), problem.into())].into())].into();
+        let condition = Box::new(Condition { containers, ..Condition::default() });
+        scene.lab.tell(scene.lab.holders("db")[0], Event::Condition { condition });
+        assert_eq!([scene.run(seconds), scene.run(200)], ["", "+Resource(db)"], "{problem}");
+    }
+}
+
+#[test]
 fn a_lasting_loss_of_protection_hides_no_later_failure_and_its_message_outlives_its_writer() {
     let mut scene = Scene::new();
     for node in [1, 3] {

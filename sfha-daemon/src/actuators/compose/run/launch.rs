@@ -1,0 +1,187 @@
+//! Starts each service of a project as soon as it can start. One that cannot holds up only those that need it.
+//!
+//! Compose does not wait for the conditions of `depends_on`: it would give up on a container that is about to be restarted.
+
+use std::io;
+use std::time::Duration;
+
+use anyhow::{Context as _, Result};
+use sfha_proto::status::{ContainerProblem, ProjectFailure};
+use tokio::time::Instant;
+use tracing::{info, warn};
+
+use super::super::record::{Choice, Offer, Ran};
+use super::super::standing::{self, Dependency, Standing};
+use super::super::supervision::Observation;
+use super::super::{local_image, plan, reason};
+use super::Run;
+use crate::io::docker::{Container, images};
+
+/// How often a service that lacks its data or its image looks for them.
+pub const LACK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The pause after a start that Docker has refused is as long as the project has run, within these limits.
+const SHORTEST_RETRY: Duration = Duration::from_secs(10);
+const LONGEST_RETRY: Duration = Duration::from_secs(120);
+
+/// What a run has done about a Compose service.
+#[derive(Debug, Clone)]
+pub enum Slot {
+    /// It has not been started, for that reason. The next attempt is due at that time.
+    Waiting(Standing, Instant),
+    /// Its owner has stopped it in an earlier run. It gets a container that the owner can start.
+    Stopped,
+    /// Its containers are watched. Without any, its owner has removed them.
+    Launched,
+    /// It needs no container: it has no replicas, or it was a job that has ended.
+    Empty,
+}
+
+impl Slot {
+    pub fn pending() -> Self {
+        Self::Waiting(Standing::Pending, Instant::now())
+    }
+}
+
+impl Run<'_> {
+    /// Starts the services that have nothing to wait for, with one call of Compose. Returns whether there were any.
+    pub(super) async fn launch(&mut self) -> Result<bool> {
+        let is_due = |slot: &Slot| matches!(slot, Slot::Waiting(_, at) if *at <= Instant::now());
+        if !self.slots.values().any(is_due) {
+            return Ok(false);
+        }
+        let (model, mut batch) = (self.prepared.written.clone(), Vec::new());
+        for service in plan::layers(&model).concat() {
+            if !self.slots.get(service).is_some_and(is_due) {
+                continue;
+            }
+            let mut dependencies = Vec::new();
+            for need in plan::needs(&model, service) {
+                let standing = (!batch.contains(&need.service)).then(|| self.standing(need.service));
+                let mut is_met = matches!(self.slots.get(need.service), Some(Slot::Empty) | None);
+                for watched in self.watched.iter_mut().filter(|it| it.container.service() == need.service) {
+                    is_met = watched.meets(need.until).await;
+                    if !is_met {
+                        break;
+                    }
+                }
+                dependencies.push(Dependency { need, standing, is_met });
+            }
+            let lacking = |problem| Slot::Waiting(Standing::Lacking(problem), Instant::now() + LACK_INTERVAL);
+            let slot = match standing::wait(&dependencies, self.served.contains(service), self.is_late()) {
+                Some(standing) => Slot::Waiting(standing, Instant::now()),
+                None if self.lacks(service).await => lacking(ContainerProblem::NoData),
+                None if !self.provide_image(service).await.context(ProjectFailure::NoDocker)? => {
+                    lacking(ContainerProblem::NoImage)
+                }
+                None => {
+                    batch.push(service);
+                    continue;
+                }
+            };
+            self.slots.insert(service.to_owned(), slot);
+        }
+        if batch.is_empty() {
+            return Ok(false);
+        }
+        // Compose gives up on all services at the first error.
+        for service in self.up(&batch).await? {
+            self.up(&[service]).await?;
+        }
+        Ok(true)
+    }
+
+    /// Returns the services that have not started, and may not be to blame.
+    async fn up<'a>(&mut self, services: &[&'a str]) -> Result<Vec<&'a str>> {
+        let before = self.containers().await?;
+        let options = std::mem::take(&mut self.options);
+        let outcome = self.project.up(&self.prepared.model, &self.parent, options, services, &self.old).await;
+        let (all, mut untried) = (self.containers().await?, Vec::new());
+        let is_idle = |new: &Container| {
+            let is_unchanged =
+                |old: &Container| old.id == new.id && old.state.started_at == new.state.started_at;
+            !new.state.running && (new.has_never_run() || before.iter().any(is_unchanged))
+        };
+        for service in services {
+            let own = Vec::from_iter(all.iter().filter(|it| it.service() == *service));
+            let slot = match &outcome {
+                Err(_) if !own.iter().all(|it| is_idle(it)) => Slot::Launched,
+                Err(_) if services.len() > 1 => {
+                    untried.push(*service);
+                    continue;
+                }
+                Err(error) => {
+                    let reason = reason::without_secrets(&format!("{error:#}"), &self.prepared.model);
+                    warn!(service, reason, "a container does not start");
+                    let retry = Instant::now() + self.begun.elapsed().clamp(SHORTEST_RETRY, LONGEST_RETRY);
+                    Slot::Waiting(Standing::Broken(ContainerProblem::NotStarted, reason), retry)
+                }
+                Ok(()) if own.is_empty() => Slot::Empty,
+                Ok(()) => Slot::Launched,
+            };
+            if matches!(slot, Slot::Launched) {
+                for container in own.into_iter().filter(|it| !is_idle(it)) {
+                    self.watch(container.clone()).await;
+                }
+            }
+            self.slots.insert((*service).to_owned(), slot);
+        }
+        self.follow(all).await?;
+        Ok(untried)
+    }
+
+    /// Creates the containers of the services that stay stopped, so that `docker start` gets the right image.
+    pub(super) async fn create_stopped(&mut self) -> Result<()> {
+        let stopped = self.slots.iter().filter(|(_, it)| matches!(it, Slot::Stopped));
+        let Some(service) = stopped.map(|(it, _)| it.clone()).next() else { return Ok(()) };
+        let create = ["up", "--no-start", "--no-deps", &service];
+        if self.provide_image(&service).await.context(ProjectFailure::NoDocker)?
+            && let Err(error) = self.prepared.model.run(&self.parent, &create).await
+        {
+            let reason = reason::without_secrets(&error.to_string(), &self.prepared.model);
+            warn!(service, reason, "cannot create a container that stays stopped");
+        }
+        self.slots.insert(service.clone(), Slot::Launched);
+        for container in self.containers().await?.into_iter().filter(|it| it.service() == service) {
+            self.watch(container).await.observe(Observation::StoppedByOwner);
+        }
+        Ok(())
+    }
+
+    /// Makes Compose use the image that the service's files may meet, and records it. Returns false if this node
+    /// lacks that image.
+    async fn provide_image(&mut self, service: &str) -> io::Result<bool> {
+        let (name, mut book) = (self.prepared.written.image_of(service), self.book.lock().await);
+        let (named, record) = (local_image(&name).await?, &mut book.record);
+        let ran = record.images.get(service).cloned();
+        let last = match &ran {
+            Some(ran) if named.as_ref().is_some_and(|it| it.is_same(&ran.image)) => named.clone(),
+            Some(ran) => images::find(&ran.image).await?,
+            None => None,
+        };
+        let is_asked = self.asked.is_some();
+        let offer = Offer { name: &name, named: named.as_ref(), has_last: last.is_some(), is_asked };
+        let next = match (ran, last) {
+            (Some(ran), last) if ran.choose(&offer) == Choice::Last => {
+                let Some(image) = last else { return Ok(false) };
+                info!(service, name, id = image.id, "starting the image that has last written the files");
+                let is_shared = record.images.values().any(|it| it.name == name && !it.image.is_same(&image))
+                    || images::has_users_outside(&named.unwrap_or_default().id, &record.project).await?;
+                // With the name, the owner's own `docker compose up` gets this image, too.
+                if ran.name == name && !name.contains('@') && !is_shared {
+                    images::tag(&image.id, &name).await?;
+                } else {
+                    self.prepared.model.set_image(service, image.id.clone());
+                }
+                Some(Ran { image, ..ran })
+            }
+            (Some(ran), Some(image)) if Some(&image) == named.as_ref() => {
+                Some(Ran { image, name: name.clone(), written: name, ..ran })
+            }
+            _ => named.map(|image| Ran::new(image, &name, &name)),
+        };
+        record.images.extend(next.map(|it| (service.to_owned(), it)));
+        book.save().await;
+        Ok(true)
+    }
+}
