@@ -61,6 +61,8 @@ mod forged_probes;
 mod forming;
 #[path = "e2e/guard.rs"]
 mod guard;
+#[path = "e2e/habits.rs"]
+mod habits;
 #[path = "e2e/half_broken.rs"]
 mod half_broken;
 #[path = "e2e/home.rs"]

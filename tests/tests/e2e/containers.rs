@@ -190,7 +190,8 @@ fn check_compose(debian: Debian) {
     wait_writes(&cluster, holder(&cluster, "wiki", &[]));
 
     // A container that dies is started again.
-    cluster.node(second).sh("/usr/bin/docker kill $(/usr/bin/docker ps --quiet)").unwrap();
+    let process = "/usr/bin/docker inspect --format '{{.State.Pid}}' $(/usr/bin/docker ps --quiet)";
+    cluster.node(second).sh(&format!("kill -KILL $({process})")).unwrap();
     wait_writes(&cluster, second);
 
     // A project that runs without sfha is stopped before sfha starts it anywhere.

@@ -155,11 +155,12 @@ fn leftovers_and_second_copies_do_no_harm(cluster: &Cluster) {
         .unwrap();
     assert_eq!(holder(cluster, "wiki", &[]), 0);
 
-    // By habit, on the holder: the old container does not come back beside the new one, and sfha takes that over.
+    // By habit, on the holder: the old container does not come back beside the new one, and sfha adopts the new one.
     let first = cluster.node(0);
     run(first, ": >/root/starts; echo TOKEN=third >settings; docker-compose up --detach db");
-    wait_said(first, "cat /root/starts", "web third");
-    assert!(!first.read_file("/root/starts").unwrap().contains("db second"));
+    wait_said(first, "cat /root/starts", "db third");
+    wait_lack(cluster, 1, Some(Obstacle::OtherProject));
+    assert_eq!(first.read_file("/root/starts").unwrap(), "db third\n");
     run(cluster.node(1), "echo TOKEN=third >settings");
 }
 
@@ -178,10 +179,13 @@ fn lasting_failures_count_and_are_explained(cluster: &Cluster) {
     let said = run(first, "touch /root/crash-web; sfha --lang en service start wiki; rm /root/crash-web");
     assert!(said.contains("but container web is restarting"), "{said}");
     wait_said(first, "cat /run/sfha/projects/*/passed.json | grep -c $(docker ps -qf name=web)", "1");
-    run(first, "touch /root/sick");
-    wait_wiki(cluster, "a failure", |it| it.failures == 1);
-    run(first, "mv /root/sick /root/crash-web");
-    wait_said(cluster.node(2), history, "web: exited (3)");
+    // A container that stays unhealthy is restarted alone. The project fails once none of its containers works.
+    run(first, ": >/root/starts; touch /root/sick");
+    wait_said(first, "cat /root/starts", "web third");
+    assert_eq!(run(first, "grep -c db /root/starts || true"), "0\n");
+    run(first, "mv /root/sick /root/crash-web; touch /root/crash-db");
+    wait_said(cluster.node(2), history, "db: exited (3)");
+    run(first, "rm /root/crash-db");
 
     set_limit("5m");
     run(first, "sed -i 's/sh .program db/absent-${SECRET}/' compose.yaml; echo SECRET=hunter2 >.env");

@@ -1,0 +1,357 @@
+//! The owner of a protected server goes on using Compose, an updater, a manager and a backup tool.
+
+use std::time::Duration;
+
+use sfha_proto::status::{ServiceState, ServiceStatus};
+use sfha_tests::cluster::MAX_WAIT;
+use sfha_tests::lab::wait_until;
+use sfha_tests::server::{ADDRESS, Server};
+
+use crate::common::stays;
+
+/// The application notes its version at each start, writes all the time, and serves its files.
+const INSTALL: &str = r#"
+cat >/root/program <<'END'
+trap exit TERM
+cat /version >>/data/versions
+httpd -h /data
+while :; do echo >>/data/beats; busybox sleep 0.2; done
+END
+sh /root/tools publish 1
+app='image: app, command: sh /data/program, restart: unless-stopped'
+# project NAME: standard input has its services.
+project() {
+    mkdir -p /srv/$1/data /srv/$1/db; cd /srv/$1
+    cp /root/program data; cp /root/program db
+    { echo services:; sed 's/^/  /'; } >compose.yaml
+    docker compose up --detach || true
+}
+"#;
+
+struct Home {
+    server: Server,
+    holder: usize,
+}
+
+impl Home {
+    fn new(label: &str, projects: &str) -> Self {
+        let tools = include_str!("../../applications/habits/tools.sh");
+        let script = format!("cat >/root/tools <<'TOOLS'\n{tools}TOOLS\n{INSTALL}{projects}");
+        let server = Server::running(label, &script).unwrap();
+        server.cluster.node(1).write_file("/root/tools", tools).unwrap();
+        let home = Self { server, holder: 0 };
+        home.run("sfha protect --size 512M");
+        home
+    }
+
+    /// Runs a script on the holder.
+    fn run(&self, script: &str) -> String {
+        self.run_on(self.holder, script)
+    }
+
+    fn run_on(&self, node: usize, script: &str) -> String {
+        let output =
+            self.server.run(node, script).unwrap_or_else(|error| panic!("{error:#}\n{}", self.describe()));
+        println!("node{}: {script}\n{output}", node + 1);
+        output
+    }
+
+    fn describe(&self) -> String {
+        let script = "sfha status; sfha history; docker ps --all; journalctl -u 'sfha-compose@*' -n 60";
+        self.server.run(self.holder, script).unwrap_or_default()
+    }
+
+    fn wait(&self, what: &str, condition: impl FnMut() -> bool) {
+        wait_until(what, 3 * MAX_WAIT, condition)
+            .unwrap_or_else(|error| panic!("{error:#}\n{}", self.describe()));
+    }
+
+    fn wait_for(&self, node: usize, script: &str) {
+        self.wait(script, || self.server.run(node, script).is_ok());
+    }
+
+    fn service(&self, name: &str) -> Option<ServiceStatus> {
+        self.server.cluster.look(2)?.services.into_iter().find(|it| it.name == name)
+    }
+
+    /// Waits until a project is active on the holder with exactly these problems, as in `db stopped`.
+    fn wait_problems(&self, name: &str, expected: &[&str]) {
+        self.wait(&format!("{name}: {expected:?}"), || {
+            self.service(name).is_some_and(|it| {
+                let problems =
+                    it.container_problems.iter().map(|(name, problem)| format!("{name} {problem}"));
+                it.state == ServiceState::Active
+                    && it.holder == Some(self.server.cluster.node(self.holder).name())
+                    && problems.eq(expected.iter().copied())
+            })
+        });
+    }
+
+    fn has_no_failure(&self) {
+        let services = self.server.cluster.status(2).unwrap().services;
+        assert!(services.iter().all(|it| it.failures == 0), "{}", self.describe());
+    }
+
+    fn start_of(&self, container: &str) -> String {
+        self.run(&format!("docker inspect --format '{{{{.Id}}}} {{{{.State.StartedAt}}}}' {container}"))
+    }
+
+    fn runs(&self, container: &str) -> bool {
+        self.server.run(self.holder, &format!("docker exec {container} cat /version")).is_ok()
+    }
+
+    fn wait_served(&self) {
+        self.wait_for(2, &format!("busybox timeout 2 busybox wget -qO- http://{ADDRESS}/versions"));
+    }
+
+    /// Waits until the other server has all that the holder has written to a project's volume so far.
+    fn wait_copied(&self, name: &str) {
+        let mark = format!("mark-{}", sfha_tests::cluster::now());
+        self.run(&format!("touch /srv/{name}/data/{mark}"));
+        let snapshots = format!("/var/lib/sfha-volumes/{name}/snapshots");
+        // The snapshot that has the mark is complete once a second one has begun to arrive.
+        self.wait_for(
+            1 - self.holder,
+            &format!("test $(ls {snapshots}/*/srv/{name}/data/{mark} | wc -l) -gt 1"),
+        );
+    }
+
+    fn cut_power(&mut self) {
+        self.server.cluster.node(self.holder).cut().unwrap();
+        self.holder = 1 - self.holder;
+    }
+
+    fn boot_the_other(&self) {
+        self.server.cluster.boot_after_power_cut(1 - self.holder).unwrap();
+    }
+
+    fn move_all(&mut self) {
+        self.run("sfha failover server --yes");
+        self.holder = 1 - self.holder;
+    }
+}
+
+const SITE: &str = r#"
+project site <<END
+web: {$app, container_name: web, ports: ['80:80'], volumes: ['./data:/data', /uploads]}
+db: {$app, container_name: db, volumes: ['./db:/data']}
+END
+project old <<END
+old: {$app, container_name: old, volumes: ['./data:/data']}
+END
+"#;
+
+#[test]
+fn what_the_owner_does_to_a_container_is_no_failure_on_debian_13() {
+    let mut home = Home::new("habits", SITE);
+    home.run("sfha status --wait 2m");
+    a_stop_stays_a_stop(&home);
+    a_replacement_is_adopted(&home);
+    a_new_anonymous_volume_is_replicated(&home);
+    home.has_no_failure();
+    the_guard_ends_what_was_adopted(&mut home);
+    a_stop_and_a_deletion_outlast_a_power_cut(&mut home);
+}
+
+fn a_stop_stays_a_stop(home: &Home) {
+    home.run("sfha service set site --check http://127.0.0.1/versions; sfha status --wait 1m");
+    let other = home.start_of("db");
+    home.run("sh /root/tools back-up web /srv/site/data/beats 20");
+    home.wait_problems("site", &[]);
+    assert_eq!(home.start_of("db"), other);
+
+    let crash = "kill -KILL $(docker inspect --format '{{.State.Pid}}' db)";
+    home.run(&format!("sfha maintenance on; docker stop web; {crash}"));
+    home.wait_problems("site", &["db restarting", "web stopped"]);
+    assert!(home.run("sfha status").contains("web was stopped outside sfha"));
+    stays("the hands off", Duration::from_secs(3), || !home.runs("db"));
+    home.run("sfha maintenance off");
+    home.wait("the restart", || home.runs("db"));
+    assert!(!home.runs("web"));
+    home.run("sfha service restart site");
+    home.wait_problems("site", &[]);
+}
+
+fn a_replacement_is_adopted(home: &Home) {
+    for edit in 1..=3 {
+        home.run(&format!(
+            "cd /srv/site; sed -i 's/^  web: {{/&hostname: h{edit}, /; s/hostname: h{}, //' compose.yaml",
+            edit - 1
+        ));
+        home.run("cd /srv/site; docker compose up --detach");
+    }
+    home.run("sh /root/tools recreate db; sh /root/tools update old");
+    let starts = home.start_of("web db old");
+    stays("the owner's containers", Duration::from_secs(12), || {
+        home.service("site").is_some_and(|it| it.failures == 0)
+    });
+    assert_eq!(home.start_of("web db old"), starts);
+    assert_eq!(home.run("docker inspect --format '{{.HostConfig.RestartPolicy.Name}}' web db"), "no\nno\n");
+
+    home.run("kill -KILL $(docker inspect --format '{{.State.Pid}}' db)");
+    home.wait("the restart of an adopted container", || home.runs("db"));
+}
+
+fn a_new_anonymous_volume_is_replicated(home: &Home) {
+    let again = "cd /srv/site; docker compose down; docker compose up --detach";
+    let is_back =
+        "docker inspect --format '{{.Mounts}}' web | grep sfha_web_uploads && docker exec web cat /version";
+    home.run(&format!(
+        "docker exec web sh -c 'echo 1 >/uploads/a'; {again}; docker exec web sh -c 'echo 2 >/uploads/b'"
+    ));
+    home.wait_for(home.holder, is_back);
+    assert_eq!(home.run("docker exec web cat /uploads/a /uploads/b"), "1\n2\n");
+
+    // In maintenance, the application has time to write other files under the same names.
+    home.run(&format!(
+        "sfha maintenance on; {again}; docker exec web sh -c 'echo 3 >/uploads/b'; sfha maintenance off"
+    ));
+    home.wait_for(home.holder, is_back);
+    assert_eq!(home.run("docker exec web sh -c 'cat /uploads/*'"), "3\n");
+    let earlier =
+        "docker volume inspect --format '{{.Mountpoint}}' $(docker volume ls --quiet | grep _before_)";
+    assert_eq!(home.run(&format!("cat $({earlier})/*")), "1\n2\n");
+}
+
+fn the_guard_ends_what_was_adopted(home: &mut Home) {
+    let (first, cluster) = (home.holder, &home.server.cluster);
+    home.run("cd /srv/site; docker compose up --detach; sfha status --wait 2m");
+    let groups = "for it in web db; do sed 's/^0:://' /proc/$(docker inspect --format '{{.State.Pid}}' $it)/cgroup; done";
+    let groups = home.run(&format!("({groups}) | grep docker"));
+    assert!(!groups.contains("sfha"), "{groups}");
+    groups.lines().for_each(|it| home.wait_for(first, &format!("grep -aq {it} /run/sfha/leases")));
+    home.run("pkill -STOP -x 'dockerd|containerd|sfhad'");
+    cluster.node(first).unplug().unwrap();
+    home.holder = 1 - first;
+    home.wait("the takeover", || home.runs("web"));
+    home.run_on(first, "! pgrep -f '^sh /data/program'; pkill -CONT -x 'dockerd|containerd|sfhad'");
+    assert_eq!(home.run("docker exec web sh -c 'cat /uploads/*; busybox hostname'"), "3\nh3\n");
+    cluster.node(first).plug().unwrap();
+    home.run("sfha status --wait 3m");
+}
+
+fn a_stop_and_a_deletion_outlast_a_power_cut(home: &mut Home) {
+    home.run("docker stop db; sh /root/tools delete /srv/old");
+    home.wait_problems("old", &["old removed"]);
+    assert!(home.run("sfha status").contains("sfha service remove old"));
+    for name in ["site", "old"] {
+        let snapshots = format!("/var/lib/sfha-volumes/{name}/snapshots");
+        home.wait_for(
+            1 - home.holder,
+            &format!("grep '\"has_lasted\":true' {snapshots}/*/sfha-containers.json"),
+        );
+    }
+    home.wait_copied("site");
+    home.cut_power();
+    home.wait_served();
+    home.wait_problems("site", &["db stopped"]);
+    home.wait_problems("old", &["old removed"]);
+    home.has_no_failure();
+    home.wait_for(home.holder, "docker start db");
+    home.wait_problems("site", &[]);
+
+    // The containers that the owner has started get their restart policy back.
+    home.boot_the_other();
+    home.run("cd /srv/site; docker compose up --detach; sfha service remove old; sfha status --wait 3m");
+    home.run("sfha service remove site");
+    assert_eq!(
+        home.run("docker inspect --format '{{.HostConfig.RestartPolicy.Name}}' web"),
+        "unless-stopped\n"
+    );
+}
+
+const APP: &str = r#"
+project site <<END
+web: {$app, container_name: web, ports: ['80:80'], volumes: ['./data:/data']}
+cache: {image: base, command: httpd -f, init: true, container_name: cache, restart: always}
+END
+"#;
+
+#[test]
+fn files_never_meet_an_older_image_and_go_back_with_theirs_on_debian_13() {
+    let mut home = Home::new("versions", APP);
+    let versions = |home: &Home| home.run("uniq /srv/site/data/versions").replace('\n', " ");
+    home.run("sfha status --wait 2m");
+
+    // The other server gets the upgraded files, but not the image.
+    home.run_on(1, "systemctl mask --now docker.socket docker");
+    home.run("sh /root/tools publish 2; sh /root/tools update web; sync -f /srv/site; sync -f /var/lib/sfha-volumes");
+    home.wait_for(0, "grep 2 /srv/site/data/versions");
+    home.wait_copied("site");
+    home.server.cluster.node(0).sync_disk().unwrap();
+    home.run_on(1, "pkill -STOP -x sfhad; systemctl unmask docker.socket docker");
+    home.cut_power();
+    home.run("pkill -CONT -x sfhad");
+    home.wait_problems("site", &["web no-image"]);
+    assert!(home.runs("cache") && !home.runs("web"));
+    home.boot_the_other();
+    home.wait_served();
+    assert_eq!(versions(&home), "1 2 ");
+    home.run("sfha status --wait 3m");
+
+    // A bad version comes with a restart, and is undone.
+    home.run("sh /root/tools publish 3; sfha service restart site");
+    home.wait_for(home.holder, "grep 3 /srv/site/data/versions");
+    let last_stop = "sfha volume list --json | grep -o '[^\"]*-stop' | sort | tail -1";
+    home.run(&format!("sfha volume restore site $({last_stop}) --yes"));
+    home.wait_served();
+    home.run("sfha service restart site; cd /srv/site; docker compose up --detach; sfha status --wait 3m");
+    home.move_all();
+    home.wait_served();
+    assert_eq!(versions(&home), "1 2 ");
+
+    // The next version is welcome, also while the other server is away.
+    home.server.cluster.node(1 - home.holder).shutdown().unwrap();
+    home.run("sh /root/tools publish 4; sfha service restart site");
+    home.wait("version 4", || versions(&home) == "1 2 4 ");
+    home.has_no_failure();
+}
+
+/// The job has always failed, and the second one only succeeds once.
+const MIXED: &str = r#"
+project site <<END
+web: {$app, container_name: web, ports: ['80:80'], volumes: ['./data:/data'], depends_on: {once: {condition: service_completed_successfully}}}
+once: {image: app, command: busybox mkdir /data/once, volumes: ['./data:/data']}
+job: {image: app, command: sh -c 'exit 3'}
+side: {$app, container_name: side, ports: ['81:80'], volumes: ['./db:/data']}
+unused: {$app, container_name: unused, volumes: ['./db:/data']}
+END
+docker stop unused
+"#;
+
+#[test]
+fn one_broken_container_stops_no_other_on_debian_13() {
+    let mut home = Home::new("broken", MIXED);
+    let usual = ["job failed", "once failed", "unused stopped"];
+    home.wait_problems("site", &usual);
+    home.wait_served();
+
+    // On the other server, the port of one container is taken for a while.
+    home.run_on(1, "systemd-run --unit other busybox httpd -f -p 81");
+    home.wait("a copy", || home.service("site").is_some_and(|it| it.ready_on.len() == 2));
+    home.wait_for(
+        1,
+        "grep '\"has_lasted\":true' /var/lib/sfha-volumes/site/snapshots/*/sfha-containers.json",
+    );
+    home.cut_power();
+    home.wait_problems("site", &["job failed", "once failed", "side not-started", "unused stopped"]);
+    home.wait_served();
+    let start = home.start_of("web");
+    home.run("systemctl stop other");
+    home.wait_problems("site", &usual);
+
+    // A prune removes what has ended.
+    home.run("docker container prune --force");
+    home.wait_problems("site", &["unused removed"]);
+    assert_eq!(home.start_of("web"), start);
+
+    // Two containers keep crashing for longer than the start timeout.
+    home.run("sed -i 's/start_timeout: .*/start_timeout: 15s/' /etc/sfha/config.yml; sfha reload");
+    home.run("sfha service stop site --yes; echo 'exit 1' >/srv/site/db/program; sfha service start site");
+    home.wait_served();
+    let start = home.start_of("web");
+    stays("the site", Duration::from_secs(20), || home.runs("web"));
+    home.wait_problems("site", &["job failed", "once failed", "side restarting", "unused restarting"]);
+    assert_eq!(home.start_of("web"), start);
+    home.has_no_failure();
+}
