@@ -41,6 +41,10 @@ case "$tier" in
 unit) exec cargo nextest run -E "not ($on_nodes or package(sfha-tests) or binary_id(sfha-sim::simulation))" ;;
 upgrade)
 	filter='binary_id(sfha-tests::e2e) and test(upgrade::)'
+	# 0.1.0 is not upgraded node by node.
+	if dpkg --compare-versions "$(dpkg-deb --field "$SFHA_OLD_DEB" Version)" lt 0.2; then
+		filter="$filter and test(any_release::)"
+	fi
 	skip_without sfha-compose@ upgrade::databases_and
 	skip_without sfha-volume@ upgrade::a_volume_and
 	exec cargo nextest run --no-capture --test e2e --run-ignored all -E "$filter"

@@ -1022,11 +1022,15 @@ error-token-damaged = Invalid token: { $reason ->
         [encoding] it is truncated or corrupted.
         [json] its content is corrupted.
         [checksum] its checksum is wrong.
+        [channel] it was altered, or comes from sfha 0.1.0.
         [field] the field { $field } is missing or invalid.
        *[other] it is corrupted.
     }
     .bare = Invalid token.
-    .next = Copy all of it, on a single line. To create another one: sfha mesh token
+    .next = { $reason ->
+        [channel] If the cluster runs 0.1.0, upgrade it first. Create another token: sfha mesh token
+       *[other] Copy all of it, on a single line. To create another one: sfha mesh token
+    }
 error-secret-damaged = This is not a whole secret for sfha bootstrap.
     .next = Copy it again, or make another one for all hosts: sfha secret new
 error-secret-expired = This secret has expired ({ $expired }).
@@ -3203,9 +3207,6 @@ doctor-mesh-isolation-fails = The mesh should be isolated, but its rules are mis
 doctor-names-outdated = The cluster's names in { $path } are missing or outdated.
     .why = Programs on this node may not find a VIP by its name, or may get an old address.
     .next = Make the file writable. To see the error: journalctl -u sfha-hosts
-doctor-old-nodes = Requests without authentication are accepted from { $names }.
-    .why = They run 0.1.0, or were not seen since this node's upgrade.
-    .next = Upgrade them, or remove them: sfha node remove NODE
 doctor-firewall-unread = The firewall is not checked: nft is missing or fails.
     .next = { PACKAGE_MANAGER() } install nftables
 doctor-mtu = Mesh packets ({ $mtu } bytes) pass without fragmentation (lowest path MTU: { $least }).

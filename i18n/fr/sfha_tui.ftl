@@ -1038,11 +1038,15 @@ error-token-damaged = Jeton illisible : { $reason ->
         [encoding] il est tronqué ou altéré.
         [json] son contenu est altéré.
         [checksum] sa somme de contrôle est fausse.
+        [channel] il a été modifié, ou provient de sfha 0.1.0.
         [field] le champ { $field } manque ou est invalide.
        *[other] il est altéré.
     }
     .bare = Jeton illisible.
-    .next = Recopiez-le en entier, sur une seule ligne. Pour en créer un autre : sfha mesh token
+    .next = { $reason ->
+        [channel] Si le cluster est en 0.1.0, mettez-le à jour. Créez un autre jeton : sfha mesh token
+       *[other] Recopiez-le en entier, sur une seule ligne. Pour en créer un autre : sfha mesh token
+    }
 error-secret-damaged = Ce n’est pas un secret complet pour sfha bootstrap.
     .next = Recopiez-le, ou créez-en un autre pour tous les hôtes : sfha secret new
 error-secret-expired = Ce secret a expiré ({ $expired }).
@@ -3220,9 +3224,6 @@ doctor-mesh-isolation-fails = Le maillage devrait être isolé, mais ses règles
 doctor-names-outdated = Dans { $path }, les noms du cluster sont absents ou périmés.
     .why = Les programmes de ce nœud risquent de ne pas résoudre le nom d’une VIP, ou d’obtenir une ancienne adresse.
     .next = Rendez le fichier modifiable. Pour voir l’erreur : journalctl -u sfha-hosts
-doctor-old-nodes = Des requêtes non authentifiées sont acceptées de { $names }.
-    .why = Ces nœuds sont en 0.1.0, ou n’ont pas été vus depuis la mise à jour de celui-ci.
-    .next = Mettez-les à jour, ou retirez-les : sfha node remove NŒUD
 doctor-firewall-unread = Pare-feu non vérifié : nft est absent ou échoue.
     .next = { PACKAGE_MANAGER() } install nftables
 doctor-mtu = Les paquets du maillage ({ $mtu } octets) passent sans fragmentation (minimum des chemins : { $least }).

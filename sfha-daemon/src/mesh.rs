@@ -200,8 +200,6 @@ pub struct Followed {
     pub endpoints: Endpoints,
     /// Receives notices about rings without this node.
     pub notices: Arc<Notices>,
-    /// Nodes that run the first release, whose probes prove nothing.
-    pub old_nodes: watch::Receiver<BTreeSet<NodeId>>,
     /// Has the versions of the other nodes.
     pub status: watch::Receiver<Arc<ClusterStatus>>,
 }

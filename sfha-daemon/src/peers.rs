@@ -11,7 +11,6 @@ pub mod join_turn;
 mod lan_endpoints;
 mod limits;
 pub mod missed;
-pub mod old_nodes;
 pub mod port_test;
 pub mod projects;
 pub mod rotation;

@@ -27,8 +27,6 @@ pub enum Feature {
     CleanUp,
     /// Outside the ring, it answers the notices of the members.
     Presence,
-    /// Its daemon authenticates itself in the mesh, and proves its probes of paths.
-    Authentication,
     /// It sends the events that another node has missed.
     SharedHistory,
     /// It moves the resources of one named node.
@@ -113,7 +111,6 @@ impl Feature {
             | Self::Guard
             | Self::CleanUp
             | Self::Presence
-            | Self::Authentication
             | Self::SharedHistory
             | Self::MoveFrom => Release::V0_2,
             Self::SizeProbes

@@ -240,8 +240,6 @@ pub enum Symptom {
     MeshIsolationFails,
     /// The cluster's names in the hosts file are missing or outdated. Details: `path`.
     NamesOutdated,
-    /// Requests without authentication are accepted from these nodes, which may run the first release. Details: `names`.
-    OldNodes,
     /// This node's endpoint is one of its own addresses. Details: `endpoint`.
     EndpointOwn,
     /// This node's endpoint is the address of a router. Details: `endpoint`, `port`.

@@ -1,6 +1,5 @@
 //! `sfha init`: a cluster of one node.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use ipnet::IpNet;
@@ -24,7 +23,6 @@ use crate::lifecycle::setup::{
 };
 use crate::lifecycle::tokens;
 use crate::mesh::{own_endpoint, underlay};
-use crate::peers::old_nodes;
 use crate::progress::Progress;
 use crate::storage::config_file::ConfigFile;
 use crate::storage::files;
@@ -165,7 +163,6 @@ impl Plan {
         if let Some(file) = &self.mesh {
             file.save(paths)?;
         }
-        old_nodes::save(paths, &BTreeSet::new())?;
         store::persist(paths, &state, 1)?;
         let isolated = self.mesh.is_some().then_some(true);
         let config =

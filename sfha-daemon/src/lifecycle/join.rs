@@ -7,7 +7,6 @@
 //! After an interruption the same token can be used again: until the node is a member, its key is stored with the
 //! invite's id.
 
-use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -45,7 +44,7 @@ use crate::mesh;
 use crate::mesh::{own_endpoint, underlay};
 use crate::peers::api::{Admission, JoinRequest};
 use crate::peers::client::{NotOpened, Server};
-use crate::peers::{join_turn, old_nodes};
+use crate::peers::join_turn;
 use crate::progress::Progress;
 use crate::storage::config_file::ConfigFile;
 use crate::storage::files;
@@ -452,7 +451,6 @@ fn write_files(
         }
         None => (None, Some(key)),
     };
-    old_nodes::save(paths, &BTreeSet::new())?;
     store::persist(paths, &admission.state, admission.node)?;
     let isolated = (admission.isolated && mesh.is_some()).then_some(true);
     let config = ConfigFile { isolated, ..ConfigFile::new(&admission.state.cluster, name, mesh.is_some()) };

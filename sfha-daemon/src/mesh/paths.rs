@@ -126,8 +126,6 @@ pub struct PathTask {
     bind_failed: bool,
     endpoints: Endpoints,
     notices: Arc<Notices>,
-    /// Nodes whose probes are accepted without a proof.
-    old_nodes: watch::Receiver<BTreeSet<NodeId>>,
     /// Nodes of which a probe without a proof was logged.
     unproven: BTreeSet<NodeId>,
     state: watch::Receiver<Arc<ClusterState>>,
@@ -170,7 +168,6 @@ impl PathTask {
             bind_failed: false,
             endpoints: follow.endpoints.clone(),
             notices: Arc::clone(&follow.notices),
-            old_nodes: follow.old_nodes.clone(),
             unproven: BTreeSet::new(),
             state: follow.state.clone(),
             observed,
@@ -273,11 +270,10 @@ impl PathTask {
         if let Some(size::Datagram::Answer(size)) = size::Datagram::parse(bytes) {
             return self.sizes.answered(*id, size, self.now());
         }
-        let (ends, old) = (Ends { from: *id, to: self.me }, self.old_nodes.borrow().contains(id));
-        let secrets = self.notices.secret();
-        let opened = secrets.open(|secret| ends.open(bytes, false, secret).ok());
-        match opened.map_or_else(|| ends.open(bytes, old, secrets.own().reveal()), Ok) {
-            Ok((datagram, proven)) => self.core.receive(*id, &datagram, proven, self.now()),
+        let (ends, secrets) = (Ends { from: *id, to: self.me }, self.notices.secret());
+        let opened = secrets.open(|secret| ends.open(bytes, secret).ok());
+        match opened.map_or_else(|| ends.open(bytes, secrets.own().reveal()), Ok) {
+            Ok(datagram) => self.core.receive(*id, &datagram, self.now()),
             Err(_) if self.notices.receive(bytes) => {}
             Err(Malformed::Unproven) if self.unproven.insert(*id) => {
                 warn!(node = node.name, "ignoring probes from this node that sfhad did not send");

@@ -19,7 +19,7 @@ use tokio::time::{Instant, timeout};
 use tracing::{info, warn};
 
 use super::api::{Api, Request};
-use super::client::{self, Connection, Server};
+use super::client::Server;
 use crate::actuators::describe::describe;
 use crate::clock::{self, unix_now};
 use crate::engine::event_loop::CoreHandle;
@@ -129,10 +129,8 @@ impl Alerts {
 
     async fn ask<T: DeserializeOwned>(&self, id: NodeId, request: &Request, limit: Duration) -> Option<T> {
         let key = self.mesh.as_ref().map(MeshHandle::key).or_else(|| self.node.lan_key.clone())?;
-        let (server, deadline) =
-            (Server::node(id, self.core.state().nodes.get(&id)?, &BTreeSet::new()), Instant::now() + limit);
-        let Connection::Channel(mut channel) = server.open(&key, deadline).await.ok()? else { return None };
-        client::ask(&mut channel, request, deadline).await.ok()
+        let (server, deadline) = (Server::node(self.core.state().nodes.get(&id)?), Instant::now() + limit);
+        server.open(&key, deadline).await.ok()?.ask(request, deadline).await.ok()
     }
 
     fn others(&self) -> Vec<NodeId> {

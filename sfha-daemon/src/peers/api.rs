@@ -16,7 +16,7 @@ use sfha_proto::compat::Feature;
 use sfha_proto::history::Author;
 use sfha_proto::message::RotateStep;
 use sfha_proto::{ErrorCode, Failure, Secret, secret};
-use tokio::net::{TcpStream, UnixStream};
+use tokio::net::UnixStream;
 use tracing::{info, warn};
 use zeroize::Zeroizing;
 
@@ -36,12 +36,12 @@ use crate::peers::port_test::PortTest;
 use crate::peers::rotation::Rotator;
 use crate::peers::server::Service;
 use crate::peers::stream::Purpose;
-use crate::peers::{join_turn, lan_endpoints, old_nodes, volumes};
+use crate::peers::{join_turn, lan_endpoints, volumes};
 use crate::storage::config_file::ConfigFile;
 use crate::storage::files;
 use crate::storage::store::Node;
 
-/// A request. The first release sends the first two on LANs, in the same format.
+/// A request.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Request {
@@ -49,6 +49,8 @@ pub enum Request {
     Join(Box<JoinRequest>),
     /// The answer is the [`ClusterState`].
     State,
+    /// The answer is the node's wall clock, in seconds since 1970.
+    Clock,
     /// Rotates the key of the node that receives this. The answer is its public key after that.
     RotateKey {
         /// Do only this step.
@@ -191,6 +193,7 @@ impl Service for Api {
         match request {
             Request::Join(request) => encode(&self.admit(*request).await),
             Request::State => encode(&Ok(&*self.core.state())),
+            Request::Clock => encode(&Ok(unix_now())),
             Request::RotateKey { step, by } => {
                 encode(&on_behalf_of(by.map(Operator::from), self.rotate_key(step)).await)
             }
@@ -225,16 +228,6 @@ impl Service for Api {
             Purpose::Volume(name) => volumes::connect_here(&name).await,
         }
     }
-
-    fn accepts_http(&self, from: IpAddr) -> bool {
-        self.mesh.is_some() && old_nodes::server::accepts(&self.node, &self.core.state(), from)
-    }
-
-    async fn answer_http(&self, stream: TcpStream, from: SocketAddr) {
-        if self.mesh.is_some() {
-            old_nodes::server::answer(self, stream, from.ip()).await;
-        }
-    }
 }
 
 impl Api {
@@ -243,7 +236,7 @@ impl Api {
     }
 
     /// Admits the node that has sent an authorised request.
-    pub(super) async fn admit(&self, request: JoinRequest) -> Result<Admission, Failure> {
+    async fn admit(&self, request: JoinRequest) -> Result<Admission, Failure> {
         // The joiner can only speak for its own users.
         let by = request.by.clone().map(|by| Author { node: request.name.clone(), ..by });
         let outcome = on_behalf_of(by.map(Operator::from), self.add_node(&request)).await;
@@ -328,7 +321,7 @@ impl Api {
     }
 
     /// Rotates this node's key for another node.
-    pub(super) async fn rotate_key(&self, step: Option<RotateStep>) -> Result<String, Failure> {
+    async fn rotate_key(&self, step: Option<RotateStep>) -> Result<String, Failure> {
         let rotator = self.rotator.as_ref().ok_or(ErrorCode::NotConfigured)?;
         info!(?step, "key rotation requested by another node");
         let outcome = rotator.run(step).await;
@@ -359,6 +352,7 @@ pub(super) fn authorise(
             }
         }
         Request::State
+        | Request::Clock
         | Request::Projects
         | Request::Books
         | Request::Incidents
@@ -379,7 +373,7 @@ pub(super) fn authorise(
 ///
 /// # Errors
 /// `token-foreign`, `token-unknown`.
-pub(super) fn find_invite<'a>(
+fn find_invite<'a>(
     state: &'a ClusterState,
     secret: &[u8],
     request: &JoinRequest,
@@ -390,11 +384,11 @@ pub(super) fn find_invite<'a>(
     state.invites.get(&request.claims.invite).ok_or_else(|| ErrorCode::TokenUnknown.into())
 }
 
-pub(super) fn token_used(state: &ClusterState, by: NodeId) -> Failure {
+fn token_used(state: &ClusterState, by: NodeId) -> Failure {
     Failure::new(ErrorCode::TokenUsed).with("node", state.node_name(by))
 }
 
-pub(super) fn not_permitted(user: String) -> Failure {
+fn not_permitted(user: String) -> Failure {
     Failure::new(ErrorCode::NotPermitted).with("user", user)
 }
 

@@ -16,7 +16,7 @@ use crate::io::wireguard::{PrivateKey, PublicKey};
 
 const PATTERN: &str = "Noise_IK_25519_ChaChaPoly_BLAKE2s";
 
-/// Must be the same on both sides. The first release has it on LANs only, hence the name.
+/// Must be the same on both sides, in a mesh as on a LAN.
 const PROLOGUE: &[u8] = b"sfha lan 1";
 
 /// Maximum length of a Noise message, in bytes (§ 3).

@@ -1,12 +1,11 @@
 //! The client of the [`api`](crate::peers::api).
 
-use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use serde::de::DeserializeOwned;
+use sfha_core::ClusterState;
 use sfha_core::state::Node as StateNode;
-use sfha_core::{ClusterState, NodeId};
 use sfha_proto::history::{Author, HistoryEvent};
 use sfha_proto::message::RotateStep;
 use sfha_proto::{ErrorCode, Failure, Secret};
@@ -21,7 +20,6 @@ use crate::error::describe;
 use crate::io::wireguard::{PrivateKey, PublicKey};
 use crate::peers::api::{Admission, JoinRequest, Request};
 use crate::peers::channel::Channel;
-use crate::peers::old_nodes;
 use crate::storage::files::MAX_FILE_BYTES;
 use crate::storage::paths::MESH_API_PORT;
 
@@ -39,8 +37,6 @@ pub struct Server {
     pub address: SocketAddr,
     /// Its key. During a rotation it may use any of several.
     pub keys: Vec<PublicKey>,
-    /// It may run the first release, which cannot authenticate itself in a mesh.
-    pub may_be_old: bool,
 }
 
 /// Why a node cannot be asked.
@@ -67,23 +63,17 @@ impl NotOpened {
     }
 }
 
-/// A connection for one request.
-pub enum Connection {
-    /// To a daemon that has authenticated itself.
-    Channel(Box<Channel<TcpStream>>),
-    /// To a node that runs the first release.
-    Http(TcpStream),
-}
+/// A connection for one request, to a daemon that has authenticated itself.
+pub struct Connection(pub(super) Box<Channel<TcpStream>>);
 
 impl Server {
-    /// A node of the cluster. `old`: the nodes that run the first release.
+    /// A node of the cluster.
     #[must_use]
-    pub fn node(id: NodeId, node: &StateNode, old: &BTreeSet<NodeId>) -> Self {
+    pub fn node(node: &StateNode) -> Self {
         let keys = [&node.public_key, &node.rotation.next_key, &node.rotation.old_key];
         Self {
             address: SocketAddr::new(node.address, MESH_API_PORT),
             keys: keys.into_iter().flatten().filter_map(|key| key.parse().ok()).collect(),
-            may_be_old: old.contains(&id),
         }
     }
 
@@ -98,15 +88,12 @@ impl Server {
                 debug!(address = %self.address, %error, "cannot set TCP_NODELAY");
             }
             match tokio::time::timeout_at(deadline, Channel::ask(stream, own, key)).await {
-                Ok(Ok(channel)) => return Ok(Connection::Channel(Box::new(channel))),
+                Ok(Ok(channel)) => return Ok(Connection(Box::new(channel))),
                 Ok(Err(error)) => debug!(address = %self.address, %key, %error, "not the owner of this key"),
                 Err(_) => return Err(NotOpened::NoResponse),
             }
         }
-        match self.may_be_old {
-            true => connect(self.address, deadline).await.map(Connection::Http),
-            false => Err(NotOpened::OtherProgram),
-        }
+        Err(NotOpened::OtherProgram)
     }
 }
 
@@ -141,24 +128,24 @@ impl Connection {
     ///
     /// # Errors
     /// The other node's error, `timed-out`, or `internal` if the connection was lost.
-    pub async fn join(self, request: &JoinRequest, deadline: Instant) -> Result<Admission, Failure> {
-        match self {
-            Self::Channel(mut channel) => {
-                ask(&mut channel, &Request::Join(Box::new(request.clone())), deadline).await
-            }
-            Self::Http(stream) => old_nodes::client::join(stream, request, deadline).await,
-        }
+    pub async fn join(mut self, request: &JoinRequest, deadline: Instant) -> Result<Admission, Failure> {
+        self.ask(&Request::Join(Box::new(request.clone())), deadline).await
     }
 
-    /// Reads the state. The flag is false if any program on that machine may have sent it.
+    /// Reads the state.
     ///
     /// # Errors
     /// As [`Connection::join`].
-    pub async fn state(self, deadline: Instant) -> Result<(ClusterState, bool), Failure> {
-        match self {
-            Self::Channel(mut channel) => Ok((ask(&mut channel, &Request::State, deadline).await?, true)),
-            Self::Http(stream) => Ok((old_nodes::client::state(stream, deadline).await?, false)),
-        }
+    pub async fn state(mut self, deadline: Instant) -> Result<ClusterState, Failure> {
+        self.ask(&Request::State, deadline).await
+    }
+
+    /// Reads the node's wall clock, in seconds since 1970.
+    ///
+    /// # Errors
+    /// As [`Connection::join`].
+    pub async fn clock(mut self, deadline: Instant) -> Result<i64, Failure> {
+        self.ask(&Request::Clock, deadline).await
     }
 
     /// Reads the events that `node` has missed in epochs after `after`.
@@ -166,34 +153,25 @@ impl Connection {
     /// # Errors
     /// As [`Connection::join`].
     pub async fn missed(
-        self,
+        mut self,
         node: String,
         after: Option<u64>,
         deadline: Instant,
     ) -> Result<Vec<HistoryEvent>, Failure> {
-        match self {
-            Self::Channel(mut channel) => ask(&mut channel, &Request::Missed { node, after }, deadline).await,
-            Self::Http(_) => Ok(Vec::new()),
-        }
+        self.ask(&Request::Missed { node, after }, deadline).await
     }
 
     /// Reads the cluster's secret with this id, in base64; `None` if the node does not have it.
     ///
     /// # Errors
     /// As [`Connection::join`].
-    pub async fn secret(self, id: String, deadline: Instant) -> Result<Option<Secret<String>>, Failure> {
-        match self {
-            Self::Channel(mut channel) => ask(&mut channel, &Request::Secret { id }, deadline).await,
-            Self::Http(_) => Ok(None),
-        }
+    pub async fn secret(mut self, id: String, deadline: Instant) -> Result<Option<Secret<String>>, Failure> {
+        self.ask(&Request::Secret { id }, deadline).await
     }
 
     /// Reads the versions of the Compose projects that run there.
-    pub(super) async fn projects(self, deadline: Instant) -> Result<Versions, Failure> {
-        match self {
-            Self::Channel(mut channel) => ask(&mut channel, &Request::Projects, deadline).await,
-            Self::Http(_) => Ok(Versions::new()),
-        }
+    pub(super) async fn projects(mut self, deadline: Instant) -> Result<Versions, Failure> {
+        self.ask(&Request::Projects, deadline).await
     }
 
     /// Reads what the node knows of the unreplicated data of the Compose projects.
@@ -205,61 +183,38 @@ impl Connection {
     }
 
     /// Reads the node's endpoint on its LAN.
-    pub(super) async fn lan_endpoint(self, deadline: Instant) -> Result<Option<SocketAddr>, Failure> {
-        match self {
-            Self::Channel(mut channel) => ask(&mut channel, &Request::LanEndpoint, deadline).await,
-            Self::Http(_) => Ok(None),
-        }
+    pub(super) async fn lan_endpoint(mut self, deadline: Instant) -> Result<Option<SocketAddr>, Failure> {
+        self.ask(&Request::LanEndpoint, deadline).await
     }
 
-    /// Sends a request of a [`port_test`](super::port_test).
-    pub(super) async fn port_test(
-        self,
-        request: &Request,
-        deadline: Instant,
-    ) -> Result<Option<bool>, Failure> {
-        match self {
-            Self::Channel(mut channel) => ask(&mut channel, request, deadline).await,
-            Self::Http(_) => Ok(None),
-        }
-    }
-
-    /// Has the key of the node `name` rotated. Returns its public key after that.
+    /// Has the node's key rotated. Returns its public key after that.
     ///
     /// # Errors
     /// As [`Connection::join`].
     pub async fn rotate_key(
-        self,
-        name: &str,
+        mut self,
         step: Option<RotateStep>,
         by: Option<Author>,
-        secret: &[u8],
         deadline: Instant,
     ) -> Result<String, Failure> {
-        match self {
-            Self::Channel(mut channel) => ask(&mut channel, &Request::RotateKey { step, by }, deadline).await,
-            Self::Http(stream) => {
-                let request = old_nodes::RotateRequest::new(name, step, secret);
-                old_nodes::client::rotate_key(stream, &request, deadline).await
-            }
-        }
+        self.ask(&Request::RotateKey { step, by }, deadline).await
     }
-}
 
-pub(super) async fn ask<T: DeserializeOwned>(
-    channel: &mut Channel<TcpStream>,
-    request: &Request,
-    deadline: Instant,
-) -> Result<T, Failure> {
-    let exchange = async {
-        channel.send(&Zeroizing::new(serde_json::to_vec(request)?)).await?;
-        let answer = channel.receive(usize::try_from(MAX_FILE_BYTES).unwrap_or(usize::MAX)).await?;
-        Ok(serde_json::from_slice::<Result<T, Failure>>(&answer)?)
-    };
-    tokio::time::timeout_at(deadline, exchange)
-        .await
-        .map_err(|_| timed_out())?
-        .map_err(|error: std::io::Error| lost(&error))?
+    pub(super) async fn ask<T: DeserializeOwned>(
+        &mut self,
+        request: &Request,
+        deadline: Instant,
+    ) -> Result<T, Failure> {
+        let exchange = async {
+            self.0.send(&Zeroizing::new(serde_json::to_vec(request)?)).await?;
+            let answer = self.0.receive(usize::try_from(MAX_FILE_BYTES).unwrap_or(usize::MAX)).await?;
+            Ok(serde_json::from_slice::<Result<T, Failure>>(&answer)?)
+        };
+        tokio::time::timeout_at(deadline, exchange)
+            .await
+            .map_err(|_| timed_out())?
+            .map_err(|error: std::io::Error| lost(&error))?
+    }
 }
 
 pub(super) fn timed_out() -> Failure {

@@ -1,6 +1,5 @@
 //! Questions that only one node can answer.
 
-use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::time::Duration;
 
@@ -17,7 +16,7 @@ use tokio::sync::Mutex;
 use tokio::time::Instant;
 
 use super::api::Request;
-use super::client::{self, Connection, Server};
+use super::client::{self, Server};
 use super::limits::{MAX_BURST, REFILL_INTERVAL};
 use crate::actuators::compose::Project;
 use crate::actuators::{driver, probes};
@@ -126,13 +125,9 @@ impl Question {
     ) -> Result<T, Failure> {
         let node = state.nodes.get(&to).ok_or(ErrorCode::NotFound)?;
         tokio::time::timeout(inspect::TIMEOUT, pace()).await.map_err(|_| client::timed_out())?;
-        let (server, deadline) = (Server::node(to, node, &BTreeSet::new()), Instant::now() + OPEN_TIMEOUT);
-        match server.open(key, deadline).await {
-            Ok(Connection::Channel(mut channel)) => {
-                client::ask(&mut channel, &Request::Inspect(self), deadline + inspect::TIMEOUT).await
-            }
-            _ => Err(silent(&node.name)),
-        }
+        let (server, deadline) = (Server::node(node), Instant::now() + OPEN_TIMEOUT);
+        let mut connection = server.open(key, deadline).await.map_err(|_| silent(&node.name))?;
+        connection.ask(&Request::Inspect(self), deadline + inspect::TIMEOUT).await
     }
 }
 

@@ -1,6 +1,6 @@
 //! Collects the endpoints of the members on their LANs, for a node that joins.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -23,7 +23,7 @@ pub(super) async fn collect(api: Api) -> BTreeMap<NodeId, SocketAddr> {
     for node in status.nodes.iter().filter(|node| node.daemon && node.id != api.node.me) {
         if node.program.as_deref().is_some_and(|program| Feature::LanEndpoints.is_in(program)) {
             asks.push(async move {
-                let server = Server::node(node.id, state.nodes.get(&node.id)?, &BTreeSet::new());
+                let server = Server::node(state.nodes.get(&node.id)?);
                 let connection = server.open(key, deadline).await.ok()?;
                 Some((node.id, connection.lan_endpoint(deadline).await.ok()??))
             });

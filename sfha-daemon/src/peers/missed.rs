@@ -53,8 +53,8 @@ async fn ask(api: &Api, nodes: &BTreeSet<NodeId>) -> Vec<Vec<HistoryEvent>> {
     let (state, after) = (api.core.state(), api.history.fetched_epoch());
     let deadline = Instant::now() + ANSWER_DEADLINE;
     let mut requests = JoinSet::new();
-    for (id, node) in state.nodes.iter().filter(|(id, _)| nodes.contains(id)) {
-        let (server, own) = (Server::node(*id, node, &BTreeSet::new()), own.clone());
+    for (_, node) in state.nodes.iter().filter(|(id, _)| nodes.contains(id)) {
+        let (server, own) = (Server::node(node), own.clone());
         let (name, me) = (node.name.clone(), api.node.config.node.name.clone());
         requests.spawn(async move {
             let endpoint = server.address.to_string();

@@ -90,10 +90,10 @@ impl PortTest {
     }
 
     async fn ask(&self, node: NodeId, request: Request, limit: Duration) -> Option<bool> {
-        let server = Server::node(node, self.state.nodes.get(&node)?, &BTreeSet::new());
+        let server = Server::node(self.state.nodes.get(&node)?);
         let deadline = Instant::now() + limit;
         let answer = match server.open(self.key.as_ref()?, deadline).await {
-            Ok(connection) => connection.port_test(&request, deadline).await.ok().flatten(),
+            Ok(mut connection) => connection.ask(&request, deadline).await.ok().flatten(),
             Err(_) => None,
         };
         if answer.is_none() {

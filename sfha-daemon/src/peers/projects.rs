@@ -72,9 +72,7 @@ pub async fn follow(api: Api, wanted: watch::Sender<Versions>) {
 }
 
 async fn ask(api: &Api, id: NodeId) -> Option<Versions> {
-    let (server, deadline) = (
-        Server::node(id, api.core.state().nodes.get(&id)?, &BTreeSet::new()),
-        Instant::now() + ANSWER_TIMEOUT,
-    );
+    let (server, deadline) =
+        (Server::node(api.core.state().nodes.get(&id)?), Instant::now() + ANSWER_TIMEOUT);
     server.open(&api.key()?, deadline).await.ok()?.projects(deadline).await.ok()
 }

@@ -23,7 +23,6 @@ use crate::error::internal;
 use crate::io::wireguard::PrivateKey;
 use crate::mesh::MeshHandle;
 use crate::peers::client::{self, Server};
-use crate::peers::old_nodes;
 use crate::progress::Progress;
 use crate::storage::files::off_loop;
 use crate::storage::paths::MESH_API_PORT;
@@ -290,15 +289,12 @@ async fn rotate_node(
     if id == rotator.me {
         return rotator.run(step).await;
     }
-    let old = old_nodes::load(&rotator.node.paths, &rotator.core.state(), rotator.me);
-    let connection = Server::node(id, node, &old)
+    let connection = Server::node(node)
         .open(&rotator.mesh.key(), Instant::now() + REACH_TIMEOUT)
         .await
         .map_err(|error| error.failure(&node.name, &node.address.to_string(), REACH_TIMEOUT))?;
     let deadline = Instant::now() + REMOTE_TIMEOUT;
-    connection
-        .rotate_key(&node.name, step, rotator.core.author(), rotator.node.secret.own().reveal(), deadline)
-        .await
+    connection.rotate_key(step, rotator.core.author(), deadline).await
 }
 
 /// Reports the progress of a node, as shown by the replicated state. Ends with the event loop.

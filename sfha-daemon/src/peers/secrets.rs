@@ -3,7 +3,6 @@
 //! An operator only announces a secret. All nodes follow the state from there, so that no interruption leaves the change
 //! half done.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use base64::Engine as _;
@@ -220,8 +219,8 @@ impl Follower {
         let (own, deadline) =
             (self.api.key().ok_or(ErrorCode::NotConfigured)?, Instant::now() + FETCH_TIMEOUT);
         let mut answers = FuturesUnordered::new();
-        for (other, peer) in state.nodes.iter().filter(|(other, _)| **other != node.me) {
-            answers.push(fetch(Server::node(*other, peer, &BTreeSet::new()), &own, id, deadline));
+        for (_, peer) in state.nodes.iter().filter(|(other, _)| **other != node.me) {
+            answers.push(fetch(Server::node(peer), &own, id, deadline));
         }
         while let Some(answer) = answers.next().await {
             if let Some(secret) = answer {

@@ -7,7 +7,7 @@
 //! ```
 
 use std::future::Future;
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -66,20 +66,12 @@ pub trait Service: Send + Sync + 'static {
     fn open_stream(&self, _: Purpose) -> impl Future<Output = Result<UnixStream, Failure>> + Send {
         async { Err(ErrorCode::UnknownMethod.into()) }
     }
-
-    /// Whether a node with this address may send requests in the form of the first release.
-    fn accepts_http(&self, from: IpAddr) -> bool;
-
-    /// Answers a request in the form of the first release.
-    fn answer_http(&self, stream: TcpStream, from: SocketAddr) -> impl Future<Output = ()> + Send;
 }
 
 struct Server<S> {
     service: S,
     handshake_timeout: Duration,
     slots: Semaphore,
-    /// Separate, because users of an old node can take all of them.
-    http_slots: Semaphore,
 }
 
 /// Serves until dropped. While another program uses the port, it tries again every second.
@@ -100,7 +92,7 @@ pub async fn serve(address: SocketAddr, service: impl Service) {
         };
         let server = Arc::clone(&server);
         connections.spawn(async move {
-            if let Err(error) = server.handle(stream, from, replaced).await {
+            if let Err(error) = server.handle(stream, replaced).await {
                 debug!(%from, %error, "connection failed");
             }
         });
@@ -139,48 +131,30 @@ fn listen(address: SocketAddr) -> std::io::Result<TcpListener> {
     TcpListener::from_std(socket.into())
 }
 
-/// What a client has sent.
-enum Received {
-    /// A permitted request.
-    Request(Box<Channel<TcpStream>>, Request, PublicKey),
-    /// The beginning of an HTTP request that may be permitted.
-    Http(TcpStream),
-    /// A request that was refused.
-    Refused,
+/// A request that its sender may send.
+struct Permitted {
+    channel: Channel<TcpStream>,
+    request: Request,
+    from: PublicKey,
 }
 
 impl<S: Service> Server<S> {
     fn new(service: S) -> Self {
-        let [slots, http_slots] = [MAX_REQUESTS; 2].map(Semaphore::new);
-        Self { service, handshake_timeout: HANDSHAKE_TIMEOUT, slots, http_slots }
+        Self { service, handshake_timeout: HANDSHAKE_TIMEOUT, slots: Semaphore::new(MAX_REQUESTS) }
     }
 
-    async fn handle(
-        &self,
-        stream: TcpStream,
-        from: SocketAddr,
-        replaced: oneshot::Receiver<()>,
-    ) -> std::io::Result<()> {
+    async fn handle(&self, stream: TcpStream, replaced: oneshot::Receiver<()>) -> std::io::Result<()> {
         let received = tokio::select! {
-            received = timeout(self.handshake_timeout, self.receive(stream, from)) => received??,
+            received = timeout(self.handshake_timeout, self.receive(stream)) => received??,
             _ = replaced => return Err(std::io::Error::other("replaced by a newer connection")),
         };
-        if let Received::Request(channel, Request::Stream(purpose), from) = received {
-            return self.stream(*channel, purpose, &from).await;
+        let Some(Permitted { mut channel, request, from }) = received else { return Ok(()) };
+        if let Request::Stream(purpose) = request {
+            return self.stream(channel, purpose, &from).await;
         }
         let answer = async {
-            match received {
-                Received::Request(mut channel, request, _) => {
-                    let _slot = self.slots.acquire().await;
-                    channel.send(&self.service.carry_out(request).await).await
-                }
-                Received::Http(stream) => {
-                    let _slot = self.http_slots.acquire().await;
-                    self.service.answer_http(stream, from).await;
-                    Ok(())
-                }
-                Received::Refused => Ok(()),
-            }
+            let _slot = self.slots.acquire().await;
+            channel.send(&self.service.carry_out(request).await).await
         };
         timeout(REQUEST_TIMEOUT, answer).await?
     }
@@ -203,28 +177,17 @@ impl<S: Service> Server<S> {
         Ok(())
     }
 
-    async fn receive(&self, stream: TcpStream, from: SocketAddr) -> std::io::Result<Received> {
+    /// `None` if the request was refused.
+    async fn receive(&self, stream: TcpStream) -> std::io::Result<Option<Permitted>> {
         stream.set_nodelay(true)?;
-        let mut first = [0];
-        if stream.peek(&mut first).await? == 0 {
-            return Err(std::io::ErrorKind::UnexpectedEof.into());
-        }
-        // A channel begins with the length of the handshake, which is less than 256 bytes.
-        if first != [0] {
-            if self.service.accepts_http(from.ip()) {
-                return Ok(Received::Http(stream));
-            }
-            self.service.answer_http(stream, from).await;
-            return Ok(Received::Refused);
-        }
         let key = self.service.key().ok_or(std::io::ErrorKind::NotFound)?;
         let (mut channel, from) = Channel::answer(stream, &key).await?;
         let request: Request = serde_json::from_slice(&channel.receive(MAX_REQUEST_BYTES).await?)?;
         if let Err(failure) = self.service.authorise(&from, &request) {
             channel.send(&encode::<Value>(&Err(failure))).await?;
-            return Ok(Received::Refused);
+            return Ok(None);
         }
-        Ok(Received::Request(Box::new(channel), request, from))
+        Ok(Some(Permitted { channel, request, from }))
     }
 }
 

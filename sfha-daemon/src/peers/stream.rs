@@ -5,7 +5,6 @@
 
 mod window;
 
-use std::collections::BTreeSet;
 use std::io;
 use std::sync::{LazyLock, Mutex};
 use std::time::{Duration, Instant};
@@ -23,7 +22,7 @@ use tokio::task::JoinHandle;
 
 use super::api::Request;
 use super::channel::{self, Channel, MAX_NOISE_BYTES};
-use super::client::{self, Connection, Server};
+use super::client::{self, Server};
 use crate::io::wireguard::PrivateKey;
 use crate::lock::lock;
 use window::Window;
@@ -75,14 +74,12 @@ pub(super) async fn attach(
     socket: UnixStream,
 ) -> Result<(), Failure> {
     let (node, key) = state.nodes.get(&to).zip(key).ok_or(ErrorCode::NotConfigured)?;
-    let (server, deadline) =
-        (Server::node(to, node, &BTreeSet::new()), tokio::time::Instant::now() + OPEN_TIMEOUT);
+    let (server, deadline) = (Server::node(node), tokio::time::Instant::now() + OPEN_TIMEOUT);
     let opened = server.open(&key, deadline).await;
-    let connection =
+    let mut connection =
         opened.map_err(|why| why.failure(&node.name, &server.address.to_string(), OPEN_TIMEOUT))?;
-    let Connection::Channel(mut channel) = connection else { return Err(ErrorCode::NodeOutdated.into()) };
-    client::ask::<()>(&mut channel, &Request::Stream(purpose), deadline).await?;
-    carry(*channel, socket, SILENCE).map(drop).map_err(|error| client::lost(&error))
+    connection.ask::<()>(&Request::Stream(purpose), deadline).await?;
+    carry(*connection.0, socket, SILENCE).map(drop).map_err(|error| client::lost(&error))
 }
 
 static THREAD: LazyLock<io::Result<Handle>> = LazyLock::new(|| {

@@ -32,8 +32,7 @@ pub struct NodeFile {
     pub secret: bool,
     /// Whether the node can run without it.
     pub needed: Needed,
-    /// Part of `sfha backup`. The others are generated, or belong to a join or leave in progress. `restore` writes
-    /// `old-nodes.json` according to the version that made the backup.
+    /// Part of `sfha backup`. The others are generated, or belong to a join or leave in progress.
     pub in_backup: bool,
     /// The last good version is kept in `backup/`.
     pub has_copy: bool,
@@ -62,7 +61,6 @@ pub fn node_files(paths: &Paths) -> Vec<NodeFile> {
         (paths.state_reserve(),    0o600,  NO,   Never,   NO,   NO,   YES),
         (paths.config_base(),      0o600,  NO,   Never,   YES,  NO,   YES),
         (paths.endpoints(),        0o644,  NO,   Never,   YES,  NO,   YES),
-        (paths.old_nodes(),        0o600,  NO,   Never,   NO,   NO,   YES),
         (paths.last_leases(),      0o600,  NO,   Never,   NO,   NO,   YES),
         (paths.alerts(),           0o600,  NO,   Never,   NO,   NO,   YES),
         (paths.proofs(),           0o600,  NO,   Never,   NO,   NO,   YES),

@@ -90,8 +90,6 @@ impl Paths {
         joining: lib / "joining.key",
         /// The last working endpoints of the other nodes.
         endpoints: lib / "endpoints.json",
-        /// The nodes that run the first release.
-        old_nodes: lib / "old-nodes.json",
         /// The units that the guard covered when they last ran.
         last_leases: lib / "last-leases.json",
         /// The incidents, and their messages that are not delivered yet.

@@ -4,7 +4,6 @@
 //! nodes; restored with `alone` it becomes a cluster of one node, which new nodes can join. Only the files in [`Paths`]
 //! are written.
 
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use base64::Engine as _;
@@ -13,7 +12,6 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use sfha_core::Command;
 use sfha_core::fencing::FencingSettings;
-use sfha_proto::compat::Feature;
 use sfha_proto::fencing::SECRETS_DIR;
 use sfha_proto::secret::{self, Secret};
 use sfha_proto::{ErrorCode, Failure};
@@ -22,7 +20,6 @@ use zeroize::Zeroizing;
 
 use crate::error::internal;
 use crate::io::systemd::{COROSYNC, Systemd};
-use crate::peers::old_nodes;
 use crate::storage::files;
 use crate::storage::leaving::Marker;
 use crate::storage::node_files::node_files;
@@ -190,11 +187,6 @@ pub async fn restore(
         if let Some(bytes) = files::read_bytes(&from)? {
             files::write_atomic(&to, &bytes, mode)?;
         }
-    }
-    // The cluster of an old archive may still run the old version.
-    match Feature::Authentication.is_in(&archive.sfha) {
-        false => files::remove(&paths.old_nodes())?,
-        true => old_nodes::save(paths, &BTreeSet::new())?,
     }
     Marker::clear(paths)?;
     info!(cluster = archive.cluster, node = archive.node, made = archive.made, alone, "restored");

@@ -13,6 +13,7 @@ use sfha_proto::doctor::{Diagnosis, Level, Observation};
 use crate::storage::paths::Paths;
 
 pub(super) mod ask;
+mod clocks;
 mod facts;
 mod fencing;
 mod firewall;

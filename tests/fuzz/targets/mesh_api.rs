@@ -6,11 +6,9 @@ use sfha_core::state::mesh;
 use sfha_core::{ClusterState, Command};
 use sfha_daemon::mesh::own_endpoint;
 use sfha_daemon::peers::api::{Admission, Request};
-use sfha_daemon::peers::old_nodes::RotateRequest;
 use sfha_daemon::storage::store;
 
 fuzz_target!(|body: &[u8]| {
-    let _ = serde_json::from_slice::<RotateRequest>(body);
     if let Ok(Request::Join(request)) = serde_json::from_slice::<Request>(body) {
         let _ = sfha_core::state::token::verify(&request.claims, &request.signature, b"secret");
         let _ = request.endpoint.as_deref().map(|endpoint| own_endpoint::complete(endpoint, 51820));

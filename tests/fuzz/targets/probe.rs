@@ -21,12 +21,7 @@ fuzz_target!(|bytes: &[u8]| {
     let mut paths = Paths::new(2, 1_000_000);
     paths.set_members((1..=4).map(|id| (id, member(id))).collect::<BTreeMap<_, _>>(), Time::default());
     for second in 1..20 {
-        paths.receive(
-            1 + second % 4,
-            &datagram,
-            second % 2 == 0,
-            Time::from_micros(u64::from(second) * 1_000_000),
-        );
+        paths.receive(1 + second % 4, &datagram, Time::from_micros(u64::from(second) * 1_000_000));
         while paths.poll_action().is_some() {}
     }
     assert!(paths.relays().keys().all(|node| *node != 2));

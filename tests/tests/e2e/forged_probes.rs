@@ -7,7 +7,7 @@ use sfha_tests::lab::wait_until;
 
 use crate::common::stays;
 
-/// Forged probes from node2 to node1, in the format of sfha 0.1.0, claim that their direct path is dead. A daemon that
+/// Forged probes from node2 to node1, without a proof, claim that their direct path is dead. A daemon that
 /// believed them would switch to a relay within two seconds.
 const PROBES: &str = r#"
     my $socket = IO::Socket::INET->new(

@@ -79,7 +79,7 @@ fn the_cluster_keeps_working_under_attack_from_its_own_machines() {
     let in_mesh = Attacker::new(cluster.node(2), "mesh", "nobody", &["mesh", &used, apis[0], apis[1]]);
     let in_group = Attacker::new(cluster.node(0), "group", "root", &["group", "sfha"]);
     in_group.wait("sent", 100);
-    in_mesh.wait("refused", 0);
+    in_mesh.wait("silent", 0);
     in_mesh.wait("tried", 300);
     for attacker in &attackers {
         let (what, enough) = match attacker.log.as_str() {

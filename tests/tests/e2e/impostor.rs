@@ -2,11 +2,8 @@
 //! trusted, and what happens if they take the daemon's port.
 
 use std::fs;
-use std::time::Duration;
 
 use serde_json::{Value, json};
-use sfha_core::state::token::Token;
-use sfha_daemon::peers::api::JoinRequest;
 use sfha_tests::cluster::{Cluster, MAX_WAIT};
 use sfha_tests::lab::{LabOptions, wait_until};
 
@@ -40,12 +37,6 @@ const SERVER: &str = r#"
         print $client "HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: " . length($body) . "\r\n\r\n$body";
     }"#;
 
-fn curl(cluster: &Cluster, who: &[&str], to: &str, more: &[&str], body: &str) -> String {
-    let url = format!("http://10.100.0.{to}");
-    let command = [who, &["curl", "-sS", "--max-time", "20", &url], more].concat();
-    cluster.node(1).exec_with_input(Duration::from_secs(30), &command, body).unwrap().ok().unwrap()
-}
-
 #[test]
 fn a_user_of_a_member_is_not_taken_for_its_daemon() {
     let cluster = Cluster::fresh(LabOptions::unique("impostor")).unwrap();
@@ -59,7 +50,6 @@ fn a_user_of_a_member_is_not_taken_for_its_daemon() {
     let before = keys();
     cluster.node(1).sh(MAKE_CONTAINER).unwrap();
     for (who, server) in [(&NOBODY, 0), (&NOBODY, 1), (&CONTAINER, 0)] {
-        asks_over_http(&cluster, who, server, &used);
         asks_with_a_key_of_its_own(&cluster, who, server, &used);
     }
     assert_eq!(keys(), before, "a key was rotated");
@@ -73,34 +63,7 @@ fn public_key(cluster: &Cluster, node: usize) -> String {
     cluster.node(node).read_file("/etc/sfha/wireguard/public.key").unwrap().trim().to_owned()
 }
 
-/// Tries the requests of sfha 0.1.0, the files that any user can read, and the used token.
-fn asks_over_http(cluster: &Cluster, who: &[&str], server: usize, used: &str) {
-    let to = |path: &str| format!("{}:7777{path}", server + 1);
-    let post = |path: &str, body: &str| {
-        curl(cluster, who, &to(path), &["-H", "content-type: application/json", "-d", "@-"], body)
-    };
-    let told = curl(cluster, who, &to("/v1/state"), &[], "");
-    assert!(told.contains("not-permitted") && !told.contains("node3"), "{told}");
-    let told = post("/v1/rotate-key", r#"{"step":null,"proof":"abc"}"#);
-    assert!(told.contains("not-permitted"), "{told}");
-    let token = Token::decode(used).unwrap();
-    let request = JoinRequest {
-        claims: token.claims.clone(),
-        signature: token.signature.clone(),
-        public_key: public_key(cluster, 1),
-        name: "node2".to_owned(),
-        endpoint: None,
-        lan_address: None,
-        by: None,
-        round_trip_ms: None,
-        format: None,
-        witness: false,
-    };
-    let told = post("/v1/join", &serde_json::to_string(&request).unwrap());
-    assert!(told.contains("token-used"), "{told}");
-}
-
-/// The same, through the daemons' own channel.
+/// Tries the files that any user can read, and the used token.
 fn asks_with_a_key_of_its_own(cluster: &Cluster, who: &[&str], server: usize, used: &str) {
     let program = "/usr/local/bin/sfha-hostile";
     let there = cluster.node(1).disk().join(program.trim_start_matches('/'));
@@ -141,5 +104,7 @@ fn takes_the_port(cluster: &Cluster) {
     let taken = findings.iter().find(|found| found["code"] == "port-taken");
     assert_eq!(taken.unwrap_or_else(|| panic!("{told}"))["details"]["program"], "perl");
     server.kill();
-    wait_until("the daemon to answer", MAX_WAIT, || state().contains("not-permitted")).unwrap();
+    let log = || member.journal(&["-u", "sfha", "-o", "cat"]).unwrap();
+    wait_until("the daemon to listen", MAX_WAIT, || log().contains("the port is free again")).unwrap();
+    assert_eq!(state(), "", "HTTP gets no answer");
 }

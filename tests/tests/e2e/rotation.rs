@@ -136,8 +136,6 @@ fn every_node_changes_its_key_under_traffic() {
     );
     cluster.all().into_iter().for_each(|node| changed(node, &done));
 
-    a_forged_step_is_refused(cluster);
-
     // Step by step, while a token of that node is valid.
     let token = cluster.token(1).unwrap();
     refused(cluster, 1, &["--commit"], "wrong-step");
@@ -182,14 +180,6 @@ fn every_node_changes_its_key_under_traffic() {
     cluster.check_journals(&cluster.all()).unwrap();
     let (_, _, probes) = watched.finish();
     assert_eq!(probes.nodes(), [holder]);
-}
-
-/// A member's address does not prove that the sender is its daemon.
-fn a_forged_step_is_refused(cluster: &Cluster) {
-    let forged = "exec 3<>/dev/tcp/10.100.0.2/7777 && printf 'POST /v1/rotate-key HTTP/1.1\\r\\nhost: sfha\\r\\n\
-        content-type: application/json\\r\\ncontent-length: 27\\r\\n\\r\\n{\"step\":null,\"proof\":\"abc\"}' >&3 && cat <&3";
-    let answer = cluster.node(0).exec(&["timeout", "10", "bash", "-c", forged]).unwrap().stdout;
-    assert!(answer.contains("not-permitted"), "{answer}");
 }
 
 #[test]

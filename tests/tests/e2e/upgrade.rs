@@ -1,6 +1,7 @@
 //! A cluster in service is upgraded node by node, as on the page on operations. From the same programs, this tests the
 //! effect of an upgrade on a running cluster. From an older revision (`make upgrade-from REV=…`, which passes its
-//! package in `SFHA_OLD_DEB`), it also tests that the two versions work together.
+//! package in `SFHA_OLD_DEB`), it also tests that the two versions work together. The tests in [`any_release`] are
+//! also for 0.1.0, which is not upgraded node by node.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -8,15 +9,19 @@ use std::process::Command;
 use std::time::Duration;
 
 use serde_json::Value;
+use sfha_core::state::token::Token;
 use sfha_proto::compat::Feature;
 use sfha_tests::cluster::{Cluster, MAX_WAIT, VIP, package};
 use sfha_tests::database::{self, Primaries, Writer, wait_in_sync};
-use sfha_tests::lab::{Debian, Lab, LabOptions, ProbeReport, Silence, wait_until};
+use sfha_tests::lab::{Debian, Lab, LabOptions, Node, ProbeReport, Silence, wait_until};
 
 use crate::common::{WEB, vip};
 use crate::containers;
 use crate::recipes::{holder, on_all};
 use crate::redis::{redis, replicate_volatile};
+
+#[path = "upgrade/any_release.rs"]
+mod any_release;
 
 /// Older than any real version.
 const OLD: &str = "0.0.1";
@@ -80,16 +85,12 @@ fn stored_state(cluster: &Cluster, node: usize) -> Value {
 #[test]
 fn an_upgrade_node_by_node_loses_no_packet_but_while_an_address_is_handed_over() {
     let folder = tempfile::tempdir().unwrap();
-    let options = LabOptions::unique("upgrade").package(previous(folder.path()));
-    let cluster = Cluster::on(Lab::up(&options).unwrap());
+    let cluster = old_nodes("upgrade", folder.path());
     cluster.form().unwrap();
     cluster.vip_add(0, WEB, VIP).unwrap();
     let first = cluster.wait_active(WEB, &cluster.all(), MAX_WAIT).unwrap();
     let from = cluster.look(0).unwrap().version;
-    let knows_roles = from != "0.1.0";
-    if knows_roles {
-        add_two_roles(&cluster);
-    }
+    add_two_roles(&cluster);
 
     let watcher = cluster.lab().watch_address(vip()).unwrap();
     let prober = cluster.lab().client().probe(vip()).unwrap();
@@ -120,16 +121,9 @@ fn an_upgrade_node_by_node_loses_no_packet_but_while_an_address_is_handed_over()
         let after = pids();
         assert_ne!(after[0], before[0], "the daemon is a new one");
         assert_eq!(after[1..], before[1..], "mesh and Corosync go on");
-        if node < 2 && ["0.1.0", "0.2.0"].contains(&from.as_str()) {
-            assert_eq!(
-                stored_state(&cluster, 0)["format"],
-                1 + u32::from(knows_roles),
-                "an old node is left"
-            );
+        if node < 2 && from == "0.2.0" {
+            assert_eq!(stored_state(&cluster, 0)["format"], 2, "an old node is left");
         }
-    }
-    if !knows_roles {
-        add_two_roles(&cluster);
     }
     wait_until("all disks to know where the service runs", MAX_WAIT, || {
         let holder = cluster.look(0).and_then(|status| status.services[0].holder.clone());
@@ -140,10 +134,6 @@ fn an_upgrade_node_by_node_loses_no_packet_but_while_an_address_is_handed_over()
     })
     .unwrap();
 
-    for node in cluster.all() {
-        let old = || cluster.node(node).read_file("/var/lib/sfha/old-nodes.json").unwrap();
-        wait_until("no node to be taken for an old one", MAX_WAIT, || old() == "[]").unwrap();
-    }
     for node in cluster.all() {
         let said = cluster.sfha(node, &["status", "--wait", "30s", "--lang", "en"]).unwrap().ok().unwrap();
         assert!(said.contains("All OK"), "{said}");
@@ -161,16 +151,55 @@ fn an_upgrade_node_by_node_loses_no_packet_but_while_an_address_is_handed_over()
     cluster.down().unwrap();
 }
 
+/// Nodes with the package to upgrade from, and no cluster yet.
+fn old_nodes(label: &str, folder: &Path) -> Cluster {
+    Cluster::on(Lab::up(&LabOptions::unique(label).package(previous(folder))).unwrap())
+}
+
+fn upgrade(node: &Node) {
+    fs::copy(package().unwrap(), node.disk().join("root/new.deb")).unwrap();
+    node.sh("dpkg --force-unsafe-io --install /root/new.deb; systemctl try-restart sfha").unwrap();
+}
+
 /// Only the first node is upgraded.
 fn mixed_cluster(folder: &Path) -> Cluster {
-    let options = LabOptions::unique("mixed").package(previous(folder));
-    let cluster = Cluster::on(Lab::up(&options).unwrap());
+    let cluster = old_nodes("mixed", folder);
     cluster.form().unwrap();
-    let new = cluster.node(0);
-    fs::copy(package().unwrap(), new.disk().join("root/new.deb")).unwrap();
-    new.sh("dpkg --force-unsafe-io --install /root/new.deb; systemctl try-restart sfha").unwrap();
+    upgrade(cluster.node(0));
     cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     cluster
+}
+
+#[test]
+fn each_version_joins_the_other_and_the_doctor_reads_the_clocks_of_both() {
+    let folder = tempfile::tempdir().unwrap();
+    let cluster = old_nodes("mixed-join", folder.path());
+    upgrade(cluster.node(1));
+    let token = cluster.init(0).unwrap().token;
+    let altered = Token { channel: false, ..Token::decode(&token).unwrap() }.encode();
+    let refused = cluster.sfha(1, &["--lang", "en", "join", &altered]).unwrap();
+    assert!(
+        refused.stderr.contains("was altered") && refused.stderr.contains("sfha mesh token"),
+        "{refused:?}"
+    );
+    cluster.join(1, &token).unwrap();
+    cluster.join(2, &cluster.token(1).unwrap().token).unwrap();
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
+
+    upgrade(cluster.node(0));
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
+    cluster.wait_path(1, 2, "direct", MAX_WAIT).unwrap();
+    let doctor = |environment: &str| {
+        cluster.node(1).sh(&format!("{environment} sfha --lang en doctor | grep -i clock")).unwrap()
+    };
+    let said = doctor("");
+    assert!(said.contains("2 other nodes"), "{said}");
+    let said = doctor(
+        "LD_PRELOAD='/usr/$LIB/faketime/libfaketimeMT.so.1' FAKETIME=-150 FAKETIME_DONT_FAKE_MONOTONIC=1",
+    );
+    assert!(["node1", "node3"].iter().all(|it| said.contains(&format!("difference with {it}: 1"))), "{said}");
+    cluster.check_journals(&cluster.all()).unwrap();
+    cluster.down().unwrap();
 }
 
 #[test]
@@ -196,14 +225,6 @@ fn a_service_on_an_old_node_is_changed_from_a_new_one_and_its_log_names_the_vers
     let said = sh(0, "sfha --lang en service logs app 2>&1 || true");
     assert!(said.contains(&expected), "{said}");
 
-    // 0.1.0 would drop the check from this command.
-    sh(0, "sfha service remove app --yes");
-    let added = cluster.node(0).sh("sfha --lang en service add app app --check tcp:127.0.0.1:8080");
-    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
-    match added {
-        Ok(_) => assert!(stored_state(&cluster, 1)["checks"]["app"].is_object()),
-        Err(error) => assert!(format!("{error:#}").contains("node2 runs sfha 0.1.0"), "{error:#}"),
-    }
     cluster.check_journals(&cluster.all()).unwrap();
     cluster.down().unwrap();
 }
@@ -262,8 +283,7 @@ fn databases_and_a_compose_project_keep_their_data_through_an_upgrade() {
     );
 
     for server in cluster.lab().nodes() {
-        fs::copy(package().unwrap(), server.disk().join("root/new.deb")).unwrap();
-        server.sh("dpkg --force-unsafe-io --install /root/new.deb; systemctl try-restart sfha").unwrap();
+        upgrade(server);
         server.sync_disk().unwrap();
         cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
         server
@@ -333,8 +353,7 @@ fn a_volume_and_a_database_lose_no_write_of_their_clients_in_an_upgrade() {
     let confirmed = || sh(0, "cat /root/confirmed || true");
 
     for server in cluster.lab().nodes() {
-        fs::copy(package().unwrap(), server.disk().join("root/new.deb")).unwrap();
-        server.sh("dpkg --force-unsafe-io --install /root/new.deb; systemctl try-restart sfha").unwrap();
+        upgrade(server);
         cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
         // Each version sends its snapshots to the other.
         let wait = "sfha status --wait 60s --mixed-versions";

@@ -229,9 +229,8 @@ impl Paths {
         self.decide(now);
     }
 
-    /// Handles a datagram from the node's mesh address. `proven`: it has a valid [`proof`]; others are for nodes that
-    /// run the first release only.
-    pub fn receive(&mut self, from: NodeId, datagram: &Datagram, proven: bool, now: Time) {
+    /// Handles a datagram from the node's mesh address that has a valid [`proof`].
+    pub fn receive(&mut self, from: NodeId, datagram: &Datagram, now: Time) {
         match datagram.kind {
             Kind::Probe => {
                 let answer = Datagram {
@@ -245,7 +244,7 @@ impl Paths {
                 };
                 let Some(peer) = self.peers.get_mut(&from) else { return };
                 self.actions.push_back(Action::Send(from, answer));
-                if !proven || peer.accept_stamp(datagram.stamp) {
+                if peer.accept_stamp(datagram.stamp) {
                     peer.lan.heard(datagram.local);
                     self.meet(&datagram.neighbours, now);
                     self.heard_report(from, &datagram.report, now);
@@ -262,9 +261,7 @@ impl Paths {
                     return;
                 }
                 peer.answered(datagram.number, now);
-                if proven {
-                    peer.latest_stamp = datagram.answered_at;
-                }
+                peer.latest_stamp = datagram.answered_at;
             }
         }
         self.decide(now);

@@ -73,8 +73,8 @@ pub struct Token {
     pub signature: String,
     /// First 8 hexadecimal digits of the SHA-256 of the fields above.
     pub checksum: String,
-    /// The initiator's daemon authenticates itself to the new node in the mesh, too. The first release does not, reads
-    /// such tokens nevertheless, and computes the checksum without this field.
+    /// Always true: the initiator's daemon authenticates itself. Without it, a joining node of 0.5.0 would accept any
+    /// server. The checksum leaves it out.
     #[serde(default)]
     pub channel: bool,
     /// Members that admit the new node if the initiator cannot be reached. The checksum leaves them out, too.
@@ -187,6 +187,9 @@ impl Token {
         if token.checksum != token.sum() {
             return Err(damaged("checksum"));
         }
+        if !token.channel {
+            return Err(damaged("channel"));
+        }
         Ok(token)
     }
 
@@ -285,6 +288,22 @@ mod tests {
         let mut other = token.claims.clone();
         other.mesh.as_mut().unwrap().assigned_ip = "10.100.0.3".parse().unwrap();
         assert!(!verify(&other, &token.signature, b"cluster secret"));
+    }
+
+    #[test]
+    fn a_token_whose_channel_is_missing_or_changed_is_refused() {
+        let json = serde_json::to_string(&token()).unwrap();
+        for (channel, reason) in [
+            (r#","channel":true"#, None),
+            ("", Some("channel")),
+            (r#","channel":false"#, Some("channel")),
+            (r#","chbnnel":true"#, Some("channel")),
+            (r#","channel":null"#, Some("json")),
+        ] {
+            let body = URL_SAFE_NO_PAD.encode(json.replace(r#","channel":true"#, channel));
+            let expected = reason.map(|it| Failure::new(ErrorCode::TokenDamaged).with("reason", it));
+            assert_eq!(Token::decode(&format!("{PREFIX}{body}")).err(), expected, "{channel}");
+        }
     }
 
     #[test]

@@ -30,11 +30,11 @@ pub struct Member {
 pub fn initiator(token: &Token) -> Result<Server, Failure> {
     let initiator = &token.claims.initiator;
     let key = initiator.public_key.parse().map_err(|_| damaged("publicKey"))?;
-    Ok(Server { may_be_old: token.claims.mesh.is_some() && !token.channel, ..server(initiator.ip, key) })
+    Ok(server(initiator.ip, key))
 }
 
 fn server(ip: IpAddr, key: PublicKey) -> Server {
-    Server { address: SocketAddr::new(ip, MESH_API_PORT), keys: vec![key], may_be_old: false }
+    Server { address: SocketAddr::new(ip, MESH_API_PORT), keys: vec![key] }
 }
 
 /// The token's members whose endpoint resolves, the initiator first.

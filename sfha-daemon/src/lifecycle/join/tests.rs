@@ -1,7 +1,5 @@
 use std::net::SocketAddr;
 
-use axum::Router;
-use axum::routing::post;
 use sfha_core::state::token::MeshClaims;
 
 use super::*;
@@ -55,23 +53,9 @@ async fn a_join_whose_answer_was_lost_is_repeated_with_the_nodes_own_key() {
     assert_eq!(ask(&attempt, &own).await, Err(ErrorCode::TokenUsed), "the node is a member");
 }
 
-/// The server answers as sfha 0.1.0 does, and as any program can.
 #[tokio::test]
-async fn only_a_token_of_the_old_version_lets_an_unauthenticated_initiator_admit() {
+async fn a_server_without_the_key_that_the_token_names_is_not_asked() {
     let (daemon, ip) = (StandIn::new(), initiator_ip());
-    let state = lock(&daemon.state).clone();
-    let admission = Admission {
-        node: 7,
-        state,
-        secret: Secret::default(),
-        corosync_key: Secret::default(),
-        isolated: false,
-        lan_endpoints: [].into(),
-    };
-    let answer = serde_json::to_value(&admission).unwrap();
-    let router = Router::new().route("/v1/join", post(async move || axum::Json(answer)));
-    let listener = tokio::net::TcpListener::bind((ip, MESH_API_PORT)).await.unwrap();
-    let server = tokio::spawn(async move { axum::serve(listener, router).await });
     let mut attempt = attempt(daemon.token("i", ip));
     attempt.token.claims.mesh = Some(MeshClaims {
         network: "10.100.0.0/24".parse().unwrap(),
@@ -79,15 +63,8 @@ async fn only_a_token_of_the_old_version_lets_an_unauthenticated_initiator_admit
         port: 51820,
         mtu: 1420,
     });
-    let own = PrivateKey::generate().unwrap();
-    assert_eq!(ask(&attempt, &own).await, Err(ErrorCode::Unreachable));
     attempt.token.channel = false;
-    assert_eq!(ask(&attempt, &own).await, Ok(7));
-    attempt.token.claims.mesh = None;
-    assert_eq!(
-        ask(&attempt, &own).await,
-        Err(ErrorCode::Unreachable),
-        "on a LAN, 0.1.0 authenticates itself"
-    );
-    server.abort();
+    let _server = StandIn::new().start(SocketAddr::new(ip, MESH_API_PORT));
+    assert_eq!(ask(&attempt, &PrivateKey::generate().unwrap()).await, Err(ErrorCode::Unreachable));
+    assert!(!attempt.asked.load(Ordering::Relaxed));
 }

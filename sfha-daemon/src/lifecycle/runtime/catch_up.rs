@@ -4,7 +4,6 @@
 use std::time::Duration;
 
 use sfha_core::{ClusterState, NodeId};
-use sfha_proto::Failure;
 use sfha_proto::status::Phase;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
@@ -13,20 +12,11 @@ use tracing::{debug, info, warn};
 use crate::io::wireguard::PrivateKey;
 use crate::peers::api::Api;
 use crate::peers::client::{NotOpened, Server};
-use crate::peers::old_nodes;
 use crate::peers::server::Service as _;
 use crate::storage::store::Node;
 
 /// Time for all nodes to answer.
 const ANSWER_DEADLINE: Duration = Duration::from_millis(1500);
-
-/// The state of another node.
-#[derive(Debug, Clone)]
-struct Answer {
-    state: ClusterState,
-    /// Whether the node's daemon has authenticated itself; the first release cannot do that in a mesh.
-    authenticated: bool,
-}
 
 /// Asks all other nodes for their state and adopts the newest.
 pub async fn catch_up(node: &mut Node) {
@@ -55,14 +45,9 @@ async fn newer_state(
     is_asked: impl Fn(NodeId) -> bool,
 ) -> Option<ClusterState> {
     let deadline = Instant::now() + ANSWER_DEADLINE;
-    // On a LAN, the first release authenticates itself as well.
-    let old = match &node.mesh {
-        Some(_) => old_nodes::load(&node.paths, state, node.me),
-        None => Default::default(),
-    };
     let mut requests = JoinSet::new();
-    for (id, peer) in state.nodes.iter().filter(|(id, _)| **id != node.me && is_asked(**id)) {
-        let (server, own, name) = (Server::node(*id, peer, &old), own.clone(), peer.name.clone());
+    for (_, peer) in state.nodes.iter().filter(|(id, _)| **id != node.me && is_asked(**id)) {
+        let (server, own, name) = (Server::node(peer), own.clone(), peer.name.clone());
         requests.spawn(async move {
             let connection = match server.open(&own, deadline).await {
                 Ok(connection) => connection,
@@ -76,8 +61,7 @@ async fn newer_state(
                     return Ok(None);
                 }
             };
-            let (state, authenticated) = connection.state(deadline).await?;
-            Ok::<_, Failure>(Some(Answer { state, authenticated }))
+            connection.state(deadline).await.map(Some)
         });
     }
     let mut answers = Vec::new();
@@ -91,13 +75,11 @@ async fn newer_state(
     newest(state, node.me, answers)
 }
 
-/// The newest state in the answers, if it is newer than this node's. Answers without authentication count only if
-/// there are no others.
-fn newest(own: &ClusterState, me: NodeId, answers: Vec<Answer>) -> Option<ClusterState> {
-    let accepted = answers
-        .into_iter()
-        .filter(|answer| answer.state.cluster == own.cluster && answer.state.nodes.contains_key(&me));
-    let newest = accepted.max_by_key(|answer| (answer.authenticated, answer.state.age()))?.state;
+/// The newest state in the answers, if it is newer than this node's.
+fn newest(own: &ClusterState, me: NodeId, answers: Vec<ClusterState>) -> Option<ClusterState> {
+    let accepted =
+        answers.into_iter().filter(|state| state.cluster == own.cluster && state.nodes.contains_key(&me));
+    let newest = accepted.max_by_key(ClusterState::age)?;
     (newest.age() > own.age()).then_some(newest)
 }
 
@@ -108,21 +90,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_newest_state_of_an_authenticated_daemon_is_adopted() {
+    fn the_newest_state_of_this_cluster_is_adopted() {
         let state = ClusterState::new("prod", "lan", None, StateNode::new("node1", [10, 0, 0, 1].into()));
-        let answer = |version, authenticated| Answer {
-            state: ClusterState { version, ..state.clone() },
-            authenticated,
-        };
+        let answer = |version| ClusterState { version, ..state.clone() };
         let version = |answers| newest(&state, 1, answers).map(|state| state.version);
-        assert_eq!(version(vec![answer(80, true), answer(90, true)]), Some(90));
-        assert_eq!(version(vec![answer(90, false)]), Some(90), "only 0.1.0 answers");
-        assert_eq!(version(vec![answer(90, false), answer(80, true)]), Some(80));
-        assert_eq!(version(vec![answer(state.version, true)]), None, "not newer");
-        let mut foreign = answer(90, true);
-        foreign.state.cluster = "other".to_owned();
-        let mut without_this_node = answer(90, true);
-        without_this_node.state.nodes.clear();
+        assert_eq!(version(vec![answer(80), answer(90)]), Some(90));
+        assert_eq!(version(vec![answer(state.version)]), None, "not newer");
+        let mut foreign = answer(90);
+        foreign.cluster = "other".to_owned();
+        let mut without_this_node = answer(90);
+        without_this_node.nodes.clear();
         assert_eq!(version(vec![foreign, without_this_node]), None);
     }
 }

@@ -45,7 +45,7 @@ use crate::mesh::{self, Followed, LocalConfig, MeshHandle, MeshTask};
 use crate::peers::alerts::Alerts;
 use crate::peers::api::Api;
 use crate::peers::rotation::Rotator;
-use crate::peers::{missed, old_nodes, secrets, server, volumes};
+use crate::peers::{missed, secrets, server, volumes};
 use crate::progress::Progress;
 use crate::storage::paths::MESH_API_PORT;
 use crate::storage::store::{self, Node};
@@ -344,14 +344,12 @@ fn start_mesh(
     let Some((file, key)) = api.node.mesh.clone() else { return api };
     let (node, core) = (Arc::clone(&api.node), api.core.clone());
     let own = LocalConfig { me: node.me, paths: node.paths.clone(), file, key };
-    let (old, old_nodes) = watch::channel(old_nodes::load(&node.paths, &node.state, node.me));
     let (state, holders) = (core.watch_state(), core.watch_holders());
-    let follow = Followed { state, holders, endpoints, notices, old_nodes, status: core.watch_status() };
+    let follow = Followed { state, holders, endpoints, notices, status: core.watch_status() };
     let mesh = MeshTask::start(own, device, netlink.clone(), systemd.clone(), follow);
     tasks.spawn(endpoint::follow(node.me, core.clone(), mesh.clone(), netlink));
-    api.rotator = Some(Rotator::new(Arc::clone(&node), core.clone(), mesh.clone()));
+    api.rotator = Some(Rotator::new(node, core, mesh.clone()));
     api.mesh = Some(mesh);
-    tasks.spawn(old_nodes::follow(core, node.paths.clone(), node.me, old));
     api
 }
 

@@ -21,6 +21,7 @@ fn only_nodes_may_read_the_state_and_rotate_keys() {
     let (next, old) = (key(), key());
     for request in [
         Request::State,
+        Request::Clock,
         Request::Secret { id: "a".to_owned() },
         Request::RotateKey { step: None, by: None },
         Request::Missed { node: "node2".to_owned(), after: None },

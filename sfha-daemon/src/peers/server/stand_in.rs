@@ -7,8 +7,6 @@ use sfha_core::state::token::{Claims, Initiator, Token};
 use sfha_core::state::{Invite, Node as StateNode, Redeemed};
 use sfha_core::{ClusterState, NodeId};
 use sfha_proto::{Failure, Secret};
-use tokio::io::AsyncWriteExt as _;
-use tokio::net::TcpStream;
 use tokio::sync::Semaphore;
 use tokio_util::task::AbortOnDropHandle;
 use zeroize::Zeroizing;
@@ -52,7 +50,7 @@ impl StandIn {
 
     /// The same node for a client.
     pub fn at(&self, address: SocketAddr) -> Server {
-        Server { address, keys: vec![self.own.public()], may_be_old: false }
+        Server { address, keys: vec![self.own.public()] }
     }
 
     /// Creates a token with the invite `id`.
@@ -125,16 +123,9 @@ impl Service for StandIn {
             | Request::Connect { .. }
             | Request::Inspect(_)
             | Request::Stream(_) => encode(&Ok(())),
+            Request::Clock => encode(&Ok(crate::clock::unix_now())),
             Request::Missed { .. } => encode(&Ok([(); 0])),
             Request::RotateKey { .. } => encode(&Ok(self.own.public())),
         }
-    }
-
-    fn accepts_http(&self, _: IpAddr) -> bool {
-        false
-    }
-
-    async fn answer_http(&self, mut stream: TcpStream, _: SocketAddr) {
-        let _ = stream.write_all(b"HTTP/1.1 409 Conflict\r\n\r\n").await;
     }
 }

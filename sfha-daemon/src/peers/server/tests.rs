@@ -36,7 +36,7 @@ async fn silent_connections_block_no_others() {
         }
         silent.push(stream);
     }
-    let (state, _) = connect(&daemon, to, &daemon.node2).await.state(deadline()).await.unwrap();
+    let state = connect(&daemon, to, &daemon.node2).await.state(deadline()).await.unwrap();
     assert_eq!(state.cluster, "prod");
 }
 
@@ -48,9 +48,9 @@ async fn a_silent_connection_is_closed() {
     for sent in [&b""[..], b"\0", b"\0\x60half a handshake"] {
         let mut client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
         client.write_all(sent).await.unwrap();
-        let (stream, from) = listener.accept().await.unwrap();
+        let (stream, _) = listener.accept().await.unwrap();
         let (_connection, replaced) = oneshot::channel();
-        let error = server.handle(stream, from, replaced).await.unwrap_err();
+        let error = server.handle(stream, replaced).await.unwrap_err();
         assert_eq!(error.kind(), std::io::ErrorKind::TimedOut, "{sent:?}");
     }
 }
@@ -88,18 +88,16 @@ async fn a_port_that_another_program_uses_is_opened_later() {
 async fn a_request_that_is_too_long_is_not_read() {
     let (daemon, to) = (StandIn::new(), free_port());
     let _server = daemon.start(to);
-    let Connection::Channel(mut channel) = connect(&daemon, to, &daemon.node2).await else { unreachable!() };
+    let Connection(mut channel) = connect(&daemon, to, &daemon.node2).await;
     channel.send(&vec![b' '; MAX_REQUEST_BYTES + 1]).await.unwrap();
     assert!(channel.receive(MAX_REQUEST_BYTES).await.is_err());
 }
 
 #[tokio::test]
-async fn http_gets_an_answer_on_the_same_port() {
+async fn a_client_without_a_handshake_gets_no_answer() {
     let (daemon, to) = (StandIn::new(), free_port());
     let _server = daemon.start(to);
     let mut stream = crate::peers::client::connect(to, deadline()).await.unwrap();
     stream.write_all(b"GET /v1/state HTTP/1.1\r\n\r\n").await.unwrap();
-    let mut answer = [0; 12];
-    stream.read_exact(&mut answer).await.unwrap();
-    assert_eq!(&answer, b"HTTP/1.1 409");
+    assert!(stream.read_u8().await.is_err());
 }

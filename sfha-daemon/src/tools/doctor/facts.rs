@@ -68,8 +68,6 @@ pub struct Peers {
     pub reached: Vec<Reached>,
     /// The databases that this node shares with them.
     pub databases: Databases,
-    /// Names of the nodes from which the requests of the first release are accepted.
-    pub old_nodes: Vec<String>,
     /// MTU of the path to each peer's endpoint.
     pub path_mtus: Vec<(String, u32)>,
     /// Round-trip time to each other node in milliseconds, if Corosync uses only the LAN.

@@ -1,7 +1,6 @@
 //! Reads the facts from the machine. What cannot be read is left out.
 
 use std::fs;
-use std::net::SocketAddr;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -15,17 +14,16 @@ use sfha_proto::status::NodeStatus;
 
 use super::facts::{Disk, Facts, Kernel, Mesh, OwnFile, Peers, Unit};
 use super::judge::{FOREIGN, SFHA};
-use super::{ask, fencing, network, packets, programs, services};
+use super::{ask, clocks, fencing, network, packets, programs, services};
 use crate::io::corosync::round_trips;
 use crate::io::netlink::Netlink;
 use crate::io::program;
 use crate::io::systemd::{COROSYNC, GUARD, Systemd, WG_DEVICE};
 use crate::lifecycle::setup::is_debians;
-use crate::peers::old_nodes;
 use crate::storage::config_file::{self, ConfigFile};
 use crate::storage::mesh_file::MeshFile;
 use crate::storage::node_files::{Needed, node_files};
-use crate::storage::paths::{MESH_API_PORT, Paths};
+use crate::storage::paths::Paths;
 use crate::storage::{corosync_conf, files, hosts_file, store};
 use crate::tools::firewall;
 use crate::tools::firewall::databases::Databases;
@@ -44,7 +42,8 @@ pub async fn gather(paths: &Paths) -> Facts {
     let units = units().await;
     let settings = fencing::settings(paths);
     let networkd = units.as_ref().ok().and_then(|units| networkd(units));
-    let is_witness = matches!(store::Node::load(paths), Ok(Some(node)) if node.state.is_witness(node.me));
+    let node = store::Node::load(paths).ok().flatten();
+    let is_witness = node.as_ref().is_some_and(|node| node.state.is_witness(node.me));
     let mut facts = Facts {
         version: env!("CARGO_PKG_VERSION").to_owned(),
         root: nix::unistd::geteuid().is_root(),
@@ -70,14 +69,17 @@ pub async fn gather(paths: &Paths) -> Facts {
         addresses: addresses().await,
         clock_synchronised: clock_synchronised(),
         fencing: None,
-        peers: Peers { old_nodes: old_nodes(paths).unwrap_or_default(), ..Peers::default() },
+        peers: Peers::default(),
     };
     facts.fencing = fencing::gather(settings, facts.node.as_deref(), facts.daemon.as_ref()).await;
     facts.peers.databases = Databases::read(paths).await.unwrap_or_default();
     if let Some(status) = facts.daemon.as_ref().and_then(|daemon| daemon.status.as_ref()) {
         facts.peers.reached = packets::gather(status, &facts.peers.databases).await;
+        if let Some(node) = &node {
+            facts.peers.clock_offsets = clocks::offsets(node).await;
+        }
     }
-    gather_peers(&mut facts).await;
+    gather_peers(&mut facts);
     facts.peers.lan_rtts = lan_rtts(&facts).await;
     facts
 }
@@ -93,7 +95,7 @@ async fn lan_rtts(facts: &Facts) -> Vec<(String, f64)> {
 }
 
 /// Adds the facts that need a running mesh.
-async fn gather_peers(facts: &mut Facts) {
+fn gather_peers(facts: &mut Facts) {
     let Some(mesh) = facts.daemon.as_ref().and_then(|daemon| daemon.mesh.clone()) else { return };
     if let Some(own) = &mut facts.mesh {
         own.mtu = mesh.mtu;
@@ -103,10 +105,6 @@ async fn gather_peers(facts: &mut Facts) {
         // Relayed packets take another path.
         if let Some(mtu) = endpoint.filter(|_| peer.path == "direct").and_then(network::path_mtu) {
             facts.peers.path_mtus.push((peer.name.clone(), mtu));
-        }
-        let Ok(ip) = peer.ip.parse() else { continue };
-        if let Some(offset) = network::clock_offset(SocketAddr::new(ip, MESH_API_PORT)).await {
-            facts.peers.clock_offsets.push((peer.name.clone(), offset));
         }
     }
 }
@@ -195,12 +193,6 @@ fn mesh(paths: &Paths) -> Option<Mesh> {
         endpoint: file.endpoint,
         is_isolated: ConfigFile::load(paths).ok().flatten().and_then(|config| config.isolated),
     })
-}
-
-fn old_nodes(paths: &Paths) -> Option<Vec<String>> {
-    let state = store::load_state(paths).ok()??;
-    let me = state.node_id(&ConfigFile::load(paths).ok()??.node.name).filter(|_| state.mesh.is_some())?;
-    Some(old_nodes::load(paths, &state, me).into_iter().map(|node| state.node_name(node)).collect())
 }
 
 fn outdated_hosts(paths: &Paths) -> Option<PathBuf> {

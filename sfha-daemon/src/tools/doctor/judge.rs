@@ -34,7 +34,7 @@ const DISK_WARNING_MIB: u64 = 256;
 /// Packet loss ratio that endangers Corosync.
 const MAX_LOSS_RATIO: f64 = 0.05;
 
-/// Clock offsets up to this are ignored: the `Date` header has whole seconds.
+/// Clock offsets up to this are ignored: clocks are read in whole seconds.
 const MAX_CLOCK_OFFSET_S: i64 = 2;
 
 /// Runs all checks on these facts.
@@ -54,9 +54,6 @@ pub fn judge(facts: &Facts) -> Vec<Observation> {
     all.extend(packets::judge(&facts.peers.reached));
     all.extend(firewall::judge_isolation(facts));
     all.extend(own_address(facts));
-    if !facts.peers.old_nodes.is_empty() {
-        all.push(warning(Symptom::OldNodes).with("names", facts.peers.old_nodes.join(", ")));
-    }
     if let Some(path) = &facts.outdated_hosts {
         all.push(warning(Symptom::NamesOutdated).with("path", path.display().to_string()));
     }

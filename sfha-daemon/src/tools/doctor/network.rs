@@ -1,20 +1,12 @@
-//! Reads ports in use, path MTUs, and the clocks of other nodes.
+//! Reads ports in use, and path MTUs.
 
 use std::mem::size_of;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::os::fd::AsRawFd as _;
-use std::time::Duration;
-
-use jiff::Timestamp;
-use reqwest::header::DATE;
-use sfha_carriers::client::http_client;
 
 use super::facts::{Ports, Taken};
 use crate::io::sockets::{self, Socket};
 use crate::storage::paths::MESH_API_PORT;
-
-/// Timeout of the request for another node's time.
-const CLOCK_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The daemon's process name.
 const DAEMON: &str = "sfhad";
@@ -56,32 +48,9 @@ pub fn path_mtu(to: SocketAddr) -> Option<u32> {
     (done == 0).then(|| u32::try_from(mtu).ok()).flatten()
 }
 
-/// Seconds by which an HTTP server's clock is ahead, from its `Date` header (RFC 9110 § 6.6.1).
-pub async fn clock_offset(server: SocketAddr) -> Option<i64> {
-    // Without certificates, which take time to read.
-    let client = http_client().tls_certs_only(Vec::new()).timeout(CLOCK_TIMEOUT).build().ok()?;
-    let response = client.head(format!("http://{server}/")).send().await.ok()?;
-    parse_clock_offset(response.headers().get(DATE)?.to_str().ok()?, Timestamp::now())
-}
-
-fn parse_clock_offset(date: &str, now: Timestamp) -> Option<i64> {
-    let theirs = jiff::fmt::rfc2822::parse(date).ok()?.timestamp();
-    Some(theirs.as_second() - now.as_second())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn the_clock_offset_comes_from_the_date_header() {
-        let now: Timestamp = "2026-03-01T12:00:10Z".parse().unwrap();
-        let date = |date: &str| parse_clock_offset(date, now);
-        assert_eq!(date("Sun, 01 Mar 2026 12:00:10 GMT"), Some(0));
-        assert_eq!(date("Sun, 01 Mar 2026 12:01:10 GMT"), Some(60));
-        assert_eq!(date("Sun, 01 Mar 2026 11:59:10 GMT"), Some(-60));
-        assert_eq!(date("yesterday"), None);
-    }
 
     #[test]
     fn the_path_to_this_machine_has_the_mtu_of_the_loopback() {

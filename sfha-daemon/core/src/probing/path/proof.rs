@@ -6,7 +6,7 @@
 //! ```
 //!
 //! The proof is made with the cluster's secret, comes last, and covers the sender, the receiver and all bytes before
-//! it. The first release ignores it and sends none.
+//! it.
 
 use super::wire::{Datagram, MAX_DATAGRAM, Malformed};
 use crate::ids::NodeId;
@@ -39,19 +39,18 @@ impl Ends {
         [&content, FIELD, proof.as_bytes(), END].concat()
     }
 
-    /// Parses a received datagram. The flag is true if it has a valid proof.
+    /// Parses a received datagram that has a valid proof.
     ///
     /// # Errors
-    /// [`Malformed`]; without a proof always, unless the sender is `old`: it runs the first release.
-    pub fn open(self, bytes: &[u8], old: bool, secret: &[u8]) -> Result<(Datagram, bool), Malformed> {
+    /// [`Malformed`].
+    pub fn open(self, bytes: &[u8], secret: &[u8]) -> Result<Datagram, Malformed> {
         if bytes.len() > MAX_DATAGRAM {
             return Err(Malformed::TooLong);
         }
-        let proven = self.is_proven(bytes, secret);
-        if !proven && !old {
+        if !self.is_proven(bytes, secret) {
             return Err(Malformed::Unproven);
         }
-        Datagram::parse(bytes).map(|datagram| (datagram, proven))
+        Datagram::parse(bytes)
     }
 
     fn is_proven(self, bytes: &[u8], secret: &[u8]) -> bool {
@@ -102,32 +101,23 @@ mod tests {
     #[test]
     fn a_probe_counts_for_one_sender_and_one_receiver_of_one_cluster() {
         let bytes = ENDS.seal(&answer(), SECRET);
-        assert_eq!(ENDS.open(&bytes, false, SECRET), Ok((answer(), true)));
+        assert_eq!(ENDS.open(&bytes, SECRET), Ok(answer()));
+        assert_eq!(ENDS.open(&answer().encode(), SECRET), Err(Malformed::Unproven));
         for (from, to, secret) in [(3, 5, SECRET), (2, 4, SECRET), (5, 2, SECRET), (2, 5, &b"another"[..])] {
-            assert_eq!(Ends { from, to }.open(&bytes, false, secret), Err(Malformed::Unproven));
+            assert_eq!(Ends { from, to }.open(&bytes, secret), Err(Malformed::Unproven));
         }
         let text = String::from_utf8(bytes).unwrap();
         for (old, new) in [("17,", "18,"), ("234567", "234568"), ("235101", "235102"), ("\"a\"", "\"p\"")] {
             let changed = text.replace(old, new);
             assert_ne!(changed, text);
-            assert_eq!(ENDS.open(changed.as_bytes(), false, SECRET), Err(Malformed::Unproven), "{changed}");
+            assert_eq!(ENDS.open(changed.as_bytes(), SECRET), Err(Malformed::Unproven), "{changed}");
         }
-    }
-
-    #[test]
-    fn probes_without_a_proof_are_accepted_from_old_nodes_only() {
-        // As sfha 0.1.0 sends it.
-        let probe =
-            br#"{"v":1,"k":"p","q":17,"t":81234567,"r":[[2,0,1,1763840000,812,0,1,1763840001,null]]}"#;
-        assert_eq!(ENDS.open(probe, false, SECRET), Err(Malformed::Unproven));
-        let (datagram, proven) = ENDS.open(probe, true, SECRET).unwrap();
-        assert_eq!((datagram.number, datagram.report.len(), proven), (17, 1, false));
     }
 
     proptest! {
         #[test]
         fn no_input_causes_a_panic(bytes in proptest::collection::vec(any::<u8>(), 0..1300)) {
-            prop_assert!(ENDS.open(&bytes, false, SECRET).is_err());
+            prop_assert!(ENDS.open(&bytes, SECRET).is_err());
         }
     }
 }

@@ -65,7 +65,7 @@ impl Alone {
                         local: self.invitations.get(&from).copied(),
                         neighbours: self.neighbours.clone(),
                     };
-                    self.paths.receive(from, &probe, true, now);
+                    self.paths.receive(from, &probe, now);
                 }
             }
             self.paths.handle_timeout(now);
@@ -81,7 +81,7 @@ impl Alone {
                 self.actions.push((self.now, action));
             }
             for (from, answer) in answers {
-                self.paths.receive(from, &answer, true, now);
+                self.paths.receive(from, &answer, now);
             }
         }
     }
@@ -336,7 +336,7 @@ fn a_report_counts_once_and_only_after_the_node_has_answered() {
     let mut alone = Alone::new(1, 3);
     alone.silent.insert(2);
     alone.run(1000);
-    alone.paths.receive(2, &probe(900_000, FINE), true, at(alone.now));
+    alone.paths.receive(2, &probe(900_000, FINE), at(alone.now));
     assert_eq!(theirs(&alone), None, "it may be a repeated one");
     alone.silent.clear();
     alone.run(1000);
@@ -347,7 +347,7 @@ fn a_report_counts_once_and_only_after_the_node_has_answered() {
         (later - 5000, relayed, true, "a late one"),
         (later + 1, relayed, false, "the next one"),
     ] {
-        alone.paths.receive(2, &probe(stamp, claim), true, at(alone.now));
+        alone.paths.receive(2, &probe(stamp, claim), at(alone.now));
         assert_eq!(theirs(&alone), Some(direct), "{why}");
     }
 }
@@ -365,7 +365,7 @@ fn an_answer_counts_for_the_probe_with_its_number_and_time() {
     // Of an earlier start of the daemon, which counted from one, too.
     let earlier = Datagram { stamp: answer.stamp - 1, ..answer.clone() };
     for (answer, health) in [(earlier, Health::Never), (answer, Health::Connected)] {
-        alone.paths.receive(2, &answer, true, at(alone.now));
+        alone.paths.receive(2, &answer, at(alone.now));
         assert_eq!(alone.health(2), health);
     }
 }

@@ -33,7 +33,7 @@ pub struct Datagram {
     pub number: u32,
     /// Send time of the probe by the clock of the node that sent it, in microseconds.
     pub stamp: u64,
-    /// Send time of an answer by the clock of its sender, in microseconds. The first release does not send it.
+    /// Send time of an answer by the clock of its sender, in microseconds.
     pub answered_at: Option<u64>,
     /// The sender's view of each node; empty in an answer.
     pub report: Vec<Entry>,

@@ -98,7 +98,6 @@ fn member() -> Facts {
                 silent_databases: Vec::new(),
             }],
             databases: Databases::default(),
-            old_nodes: Vec::new(),
             path_mtus: vec![("node2".to_owned(), 1500), ("node3".to_owned(), 1500)],
             lan_rtts: Vec::new(),
             clock_offsets: vec![("node2".to_owned(), 0), ("node3".to_owned(), -1)],
@@ -430,13 +429,12 @@ fn the_firewall_has_to_allow_the_ports_of_this_kind_of_cluster() {
 #[test]
 fn what_others_can_reach_and_what_this_node_cannot_is_reported() {
     type Fault = fn(&mut Facts);
-    let cases: [(Fault, Symptom); 7] = [
+    let cases: [(Fault, Symptom); 6] = [
         (|facts| facts.peers.reached[0].tcp = false, Symptom::PortSilent),
         (|facts| facts.peers.reached[0].udp = Some(false), Symptom::PortSilent),
         (|facts| facts.peers.reached[0].corosync = false, Symptom::PortSilent),
         (|facts| facts.mesh.as_mut().unwrap().is_isolated = None, Symptom::MeshExposed),
         (|facts| facts.mesh.as_mut().unwrap().is_isolated = Some(true), Symptom::MeshIsolationFails),
-        (|facts| facts.peers.old_nodes = vec!["node3".to_owned()], Symptom::OldNodes),
         (|facts| facts.outdated_hosts = Some("/etc/hosts".into()), Symptom::NamesOutdated),
     ];
     for (fault, code) in cases {

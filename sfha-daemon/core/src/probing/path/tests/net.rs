@@ -130,8 +130,6 @@ pub struct Net {
     seed: u64,
     /// Packets that returned to a node that had forwarded them.
     pub loops: u32,
-    /// Nodes that run sfha 0.1.0, which proves nothing.
-    pub old: BTreeSet<NodeId>,
     /// All datagrams that have arrived, with sender and receiver.
     pub arrived: Vec<(NodeId, NodeId, Datagram)>,
 }
@@ -149,7 +147,6 @@ impl Net {
             count: 0,
             seed,
             loops: 0,
-            old: BTreeSet::new(),
             arrived: Vec::new(),
         };
         let ids: Vec<NodeId> = (1..).take(nats.len()).collect();
@@ -502,13 +499,11 @@ impl Net {
     }
 
     /// A daemon handles a datagram.
-    pub fn receive(&mut self, from: NodeId, at: NodeId, mut datagram: Datagram) {
+    pub fn receive(&mut self, from: NodeId, at: NodeId, datagram: Datagram) {
         let now = self.time();
-        let proven = !self.old.contains(&from);
-        datagram.answered_at = datagram.answered_at.filter(|_| proven);
         let machine = self.nodes.get_mut(&at).unwrap();
         if machine.up {
-            machine.paths.receive(from, &datagram, proven, now);
+            machine.paths.receive(from, &datagram, now);
             self.drain(at);
         }
     }

@@ -147,9 +147,6 @@ fn after_random_failures_the_routes_agree_without_loops() {
         let count = 3 + usize::try_from(net.below(3)).unwrap();
         let mut net = Net::new(seed, &vec![Nat::None; count]);
         let count = u64::try_from(count).unwrap();
-        if seed % 3 == 0 {
-            net.old.insert(1);
-        }
         net.run(seconds(10));
         for _ in 0..12 {
             let one = NodeId::try_from(1 + net.below(count)).unwrap();
