@@ -4045,6 +4045,8 @@ alert-smtp = { $code ->
         [smtp-550] the mail server refuses the sender or a recipient
        *[other] the mail server answers { $number }
     }
+alert-unknown-to-monitor = the monitor has no check with this URL
+alert-chat-moved = The Telegram group of { $name } has a new id. Give the URL again, with chat_id={ $chat }: sfha alert add { $name }, then sfha alert test { $name }
 alert-sent = { $node } has sent a message to { $name }.
 alert-not-sent = { $node } cannot send to { $name }: { $why }.
 alert-untested = { $node } does not answer, and has not tested { $name }.

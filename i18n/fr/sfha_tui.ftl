@@ -4063,6 +4063,8 @@ alert-smtp = { $code ->
         [smtp-550] le serveur de courrier refuse l’expéditeur ou un destinataire
        *[other] le serveur de courrier répond { $number }
     }
+alert-unknown-to-monitor = la supervision n’a aucun contrôle à cette URL
+alert-chat-moved = Le groupe Telegram de { $name } a changé d’identifiant. Redonnez l’URL, avec chat_id={ $chat } : sfha alert add { $name }, puis sfha alert test { $name }
 alert-sent = { $node } a envoyé un message à { $name }.
 alert-not-sent = { $node } ne peut rien envoyer à { $name } : { $why }.
 alert-untested = { $node } ne répond pas, et n’a pas testé { $name }.

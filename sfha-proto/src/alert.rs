@@ -23,6 +23,12 @@ codes! {
     }
 }
 
+/// The error of a target whose monitor has no check with that URL.
+pub const UNKNOWN_TO_MONITOR: &str = "unknown-to-monitor";
+
+/// The beginning of the error of a group of Telegram that has a new id, which follows. The message has arrived there.
+pub const CHAT_MOVED: &str = "chat-moved:";
+
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Language {
     #[default]
@@ -57,7 +63,8 @@ pub struct AlertStatus {
     pub kind: TargetKind,
     /// The number of messages that have not been delivered to this target yet.
     pub waiting: usize,
-    /// Why the last attempt to send to this target failed; `null` if it succeeded, or if there was none.
+    /// Why the last attempt to send to this target failed; `null` if it succeeded, or if there was none. With
+    /// `chat-moved:ID`, the message has arrived, but the URL should name that chat of Telegram.
     pub error: Option<CheckError>,
 }
 
@@ -80,7 +87,8 @@ pub struct AlertTested {
     pub node: String,
     /// Whether `node` has run the test; `false` if its daemon could not be asked.
     pub tested: bool,
-    /// Why the message was not delivered; `null` if it was delivered, or if `tested` is `false`.
+    /// Why the message was not delivered; `null` if it was delivered, or if `tested` is `false`. With
+    /// `chat-moved:ID`, it was delivered, but the URL should name that chat of Telegram.
     pub error: Option<CheckError>,
 }
 

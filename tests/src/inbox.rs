@@ -3,6 +3,7 @@
 use std::io::{self, BufRead as _, BufReader, Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use anyhow::Result;
 use serde_json::Value;
@@ -22,6 +23,7 @@ struct Received {
     /// The path and the body of each accepted request.
     requests: Vec<(String, String)>,
     refusal: Option<&'static str>,
+    delay: Duration,
 }
 
 impl Inbox {
@@ -30,7 +32,12 @@ impl Inbox {
         let (inbox, listener) =
             (Self::default(), lab.client().within_network(|| Ok(TcpListener::bind(INBOX)?))?);
         let served = inbox.clone();
-        std::thread::spawn(move || listener.incoming().flatten().for_each(|it| drop(served.answer(&it))));
+        std::thread::spawn(move || {
+            for stream in listener.incoming().flatten() {
+                let served = served.clone();
+                std::thread::spawn(move || drop(served.answer(&stream)));
+            }
+        });
         Ok(inbox)
     }
 
@@ -50,7 +57,15 @@ impl Inbox {
         if received.refusal.is_none() {
             received.requests.push((path.to_owned(), body));
         }
-        write!(stream, "HTTP/1.1 {}\r\nContent-Length: 0\r\n\r\n", received.refusal.unwrap_or("200 OK"))
+        let (status, delay) = (received.refusal.unwrap_or("200 OK"), received.delay);
+        drop(received);
+        std::thread::sleep(delay);
+        write!(stream, "HTTP/1.1 {status}\r\nContent-Length: 0\r\n\r\n")
+    }
+
+    /// Makes the inbox answer this long after it has accepted a request.
+    pub fn answer_after(&self, delay: Duration) {
+        self.received().delay = delay;
     }
 
     /// Makes the inbox refuse requests with `status`, which may be followed by headers.

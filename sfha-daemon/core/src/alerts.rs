@@ -4,10 +4,12 @@
 //! its own [`Book`], and merges the other nodes' books into it before it acts. The nodes act in turn, a few seconds
 //! apart.
 
+mod attempts;
 mod book;
 mod tracker;
 mod troubles;
 
+pub use self::attempts::{Attempts, Progress};
 pub use self::book::{Book, Incident, Message, Waiting};
 pub use self::tracker::{Step, Tracker, rank};
 pub use self::troubles::cause_of_move;

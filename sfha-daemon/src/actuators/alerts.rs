@@ -1,4 +1,4 @@
-//! Makes one attempt to send one alert to one target. No error quotes the URL or the target's answer.
+//! Makes one attempt to send one alert to one target. No error quotes the URL or the text of the target's answer.
 
 mod mail;
 
@@ -7,15 +7,27 @@ use std::time::Duration;
 use reqwest::header::{CONTENT_TYPE, RETRY_AFTER};
 use reqwest::{Client, RequestBuilder, StatusCode, Url};
 use serde_json::{Value, json};
+use sfha_carriers::client::{http_client, read_body};
 use sfha_config::alerts::Target;
 use sfha_core::alerts::Waiting;
 use sfha_core::state::command::rfc3339;
-use sfha_proto::alert::{Occasion, TargetKind};
+use sfha_proto::alert::{CHAT_MOVED, Occasion, TargetKind, UNKNOWN_TO_MONITOR};
 use sfha_proto::status::CheckError;
+use tokio::time::timeout;
 
 use super::probes::http;
 
-const TIMEOUT: Duration = Duration::from_secs(15);
+pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// How long a target that has accepted the connection may take for one answer. It may act on the message even later.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(120);
+
+/// The time limit for all the answers of one attempt.
+pub const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(300);
+
+/// Limits for the body of an answer. Without it, the status alone counts.
+const BODY_TIMEOUT: Duration = Duration::from_secs(5);
+const MAX_BODY_BYTES: usize = 4096;
 
 const MAX_RETRY_AFTER_S: u64 = 3600;
 
@@ -39,8 +51,10 @@ pub enum Extent {
     Target,
     /// The target has refused this message, but may accept the next one.
     Message,
-    /// Only some recipients of a mail have failed. The others have the message, so it is not sent again.
-    SomeRecipients,
+    /// The message has arrived, and is not sent again. But the target's URL has a recipient that fails, or an old chat.
+    Address,
+    /// The target was handed the message, and has not answered. It may have the message.
+    Answer,
 }
 
 impl From<CheckError> for NotSent {
@@ -49,28 +63,59 @@ impl From<CheckError> for NotSent {
     }
 }
 
-/// Sends the `alert` to the target, or a heartbeat if `alert` is `None`.
-pub async fn send(target: &Target, cluster: &str, alert: Option<&Waiting>) -> Result<(), NotSent> {
+impl NotSent {
+    fn unanswered(error: CheckError) -> Self {
+        Self { extent: Extent::Answer, ..error.into() }
+    }
+}
+
+/// Sends the `alert` to the target, or a heartbeat if `alert` is `None`. Gives up after `limit`.
+pub async fn send(
+    target: &Target,
+    cluster: &str,
+    alert: Option<&Waiting>,
+    limit: Duration,
+) -> Result<(), NotSent> {
     let attempt = async {
         match target {
-            Target::Mail(server) => {
-                mail::send(server.clone(), alert.ok_or(CheckError::Url)?.message.clone()).await
-            }
+            Target::Mail(server) => mail::send(server.clone(), cluster, alert.ok_or(CheckError::Url)?).await,
             Target::Http { kind, url } => {
                 // Building a client reads the system's certificates, which can change at any time.
-                let client = tokio::task::spawn_blocking(|| http::client(None))
-                    .await
-                    .map_err(|_| CheckError::Killed)??;
+                let client = tokio::task::spawn_blocking(client).await.map_err(|_| CheckError::Killed)??;
                 let url = Url::parse(url.reveal()).map_err(|_| CheckError::Url)?;
-                call(match alert.filter(|_| *kind != TargetKind::Heartbeat) {
-                    Some(alert) => request(&client, kind, url, cluster, alert),
-                    None => client.get(url),
-                })
-                .await
+                match alert.filter(|_| *kind != TargetKind::Heartbeat) {
+                    Some(alert) => post(&client, kind, url, cluster, alert).await,
+                    None => call(client.get(url)).await?.outcome(),
+                }
             }
         }
     };
-    tokio::time::timeout(TIMEOUT, attempt).await.map_err(|_| CheckError::TimedOut)?
+    timeout(limit, attempt).await.map_err(|_| NotSent::unanswered(CheckError::TimedOut))?
+}
+
+fn client() -> Result<Client, CheckError> {
+    let builder = http_client().pool_max_idle_per_host(0);
+    builder.connect_timeout(CONNECT_TIMEOUT).timeout(ANSWER_TIMEOUT).build().map_err(http::failure)
+}
+
+/// Sends the message. If Telegram answers that the group has a new id, as it does once the group has become a
+/// supergroup, the message goes there.
+async fn post(
+    client: &Client,
+    kind: &TargetKind,
+    url: Url,
+    cluster: &str,
+    alert: &Waiting,
+) -> Result<(), NotSent> {
+    let answer = call(request(client, kind, url.clone(), cluster, alert)).await?;
+    let Some(chat) = answer.parameter("migrate_to_chat_id").filter(|_| *kind == TargetKind::Telegram) else {
+        return answer.outcome();
+    };
+    let mut moved = url.clone();
+    let others = url.query_pairs().filter(|(key, _)| key != "chat_id");
+    moved.query_pairs_mut().clear().extend_pairs(others).append_pair("chat_id", &chat.to_string());
+    call(request(client, kind, moved, cluster, alert)).await?.outcome()?;
+    Err(NotSent { extent: Extent::Address, ..CheckError::Other(format!("{CHAT_MOVED}{chat}")).into() })
 }
 
 fn request(
@@ -133,93 +178,53 @@ fn cut(text: &str, bytes: usize) -> String {
     }
 }
 
-async fn call(request: RequestBuilder) -> Result<(), NotSent> {
-    let mut answer = request.send().await.map_err(http::failure)?;
-    let status = answer.status();
-    if status.is_success() {
-        return Ok(());
-    }
-    let mut seconds = answer.headers().get(RETRY_AFTER).and_then(|it| it.to_str().ok()?.parse().ok());
-    if status == StatusCode::TOO_MANY_REQUESTS && seconds.is_none() {
-        // Telegram gives the pause in the body instead of a header.
-        let body = answer.chunk().await.ok().flatten().unwrap_or_default();
-        seconds =
-            serde_json::from_slice::<Value>(&body).unwrap_or_default()["parameters"]["retry_after"].as_u64();
-    }
-    Err(NotSent {
-        error: CheckError::Other(format!("status-{}", status.as_u16())),
-        pause: Duration::from_secs(seconds.unwrap_or(0).min(MAX_RETRY_AFTER_S)),
-        extent: if matches!(status.as_u16(), 400 | 413 | 422) { Extent::Message } else { Extent::Target },
+async fn call(request: RequestBuilder) -> Result<Answer, NotSent> {
+    let mut response =
+        request.send().await.map_err(|error| match error.is_connect() || error.is_builder() {
+            true => http::failure(error).into(),
+            false => NotSent::unanswered(http::failure(error)),
+        })?;
+    let body = timeout(BODY_TIMEOUT, read_body(&mut response, MAX_BODY_BYTES)).await;
+    Ok(Answer {
+        status: response.status(),
+        retry_after: response.headers().get(RETRY_AFTER).and_then(|it| it.to_str().ok()?.parse().ok()),
+        body: body.ok().and_then(Result::ok).flatten().unwrap_or_default(),
     })
 }
 
-#[cfg(test)]
-mod tests {
-    use sfha_core::alerts::Message;
-    use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
-    use tokio::net::TcpListener;
+struct Answer {
+    status: StatusCode,
+    /// In seconds.
+    retry_after: Option<u64>,
+    body: Vec<u8>,
+}
 
-    use super::*;
-
-    /// The outcome of a request to a receiver that answers with this status, which headers may follow, and this body.
-    async fn answered(head: &str, body: &str) -> Result<(), NotSent> {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let request = http::client(None).unwrap().get(format!("http://{}/", listener.local_addr().unwrap()));
-        let receiver = async {
-            let mut lines = BufReader::new(listener.accept().await.unwrap().0).lines();
-            while lines.next_line().await.unwrap().is_some_and(|line| !line.is_empty()) {}
-            let answer = format!("HTTP/1.1 {head}\r\nContent-Length: {}\r\n\r\n{body}", body.len());
-            lines.get_mut().write_all(answer.as_bytes()).await.unwrap();
-        };
-        tokio::join!(call(request), receiver).0
+impl Answer {
+    /// A number with which Telegram explains a refusal.
+    fn parameter(&self, name: &str) -> Option<i64> {
+        serde_json::from_slice::<Value>(&self.body).ok()?["parameters"][name].as_i64()
     }
 
-    #[tokio::test]
-    async fn a_refusal_gives_the_pause_that_each_service_asks_for_and_spares_the_next_message() {
-        let telegram = r#"{"ok":false,"error_code":429,"parameters":{"retry_after":35}}"#;
-        let ntfy = r#"{"code":42901,"http":429,"error":"limit reached"}"#;
-        for (head, body, seconds, extent) in [
-            ("429 Too Many Requests\r\nRetry-After: 30", "rate_limited", 30, Extent::Target),
-            ("429 Too Many Requests", telegram, 35, Extent::Target),
-            ("429 Too Many Requests", ntfy, 0, Extent::Target),
-            ("503 Service Unavailable\r\nRetry-After: 86400", "", MAX_RETRY_AFTER_S, Extent::Target),
-            ("302 Found\r\nLocation: /login", "", 0, Extent::Target),
-            ("404 Not Found", "no_service", 0, Extent::Target),
-            ("400 Bad Request", "invalid_payload", 0, Extent::Message),
-            ("413 Content Too Large", "", 0, Extent::Message),
-        ] {
-            let refused = answered(head, body).await.unwrap_err();
-            assert_eq!((refused.pause.as_secs(), refused.extent), (seconds, extent), "{head}");
-            assert_eq!(refused.error, CheckError::Other(format!("status-{}", &head[..3])));
-        }
-        answered("204 No Content", "").await.unwrap();
-    }
-
-    #[test]
-    fn a_long_text_with_markup_stays_text_and_within_each_limit() {
-        let message =
-            Message {
-                title: "nœud & co".into(), text: "<!here> @all *é*".repeat(500), ..Message::default()
-            };
-        let alert = Waiting { id: String::new(), occasion: Occasion::Begin, troubles: [].into(), message };
-        let made = |kind| {
-            let url = "http://a.example/x?chat_id=-5&parse_mode=HTML".parse().unwrap();
-            let made = request(&http::client(None).unwrap(), &kind, url, "prod", &alert).build().unwrap();
-            (
-                made.url().to_string(),
-                String::from_utf8(made.body().unwrap().as_bytes().unwrap().into()).unwrap(),
-            )
+    fn outcome(&self) -> Result<(), NotSent> {
+        let extent = match self.status.as_u16() {
+            // That is how Healthchecks.io answers for a check that does not exist.
+            200 if self.body.trim_ascii() == b"OK (not found)" => {
+                return Err(CheckError::from(UNKNOWN_TO_MONITOR).into());
+            }
+            200..300 => return Ok(()),
+            400 | 413 | 422 => Extent::Message,
+            // A proxy has given up waiting for the target. Cloudflare has a status of its own for that.
+            504 | 524 => Extent::Answer,
+            _ => Extent::Target,
         };
-        let (url, body) = made(TargetKind::Ntfy);
-        assert!(url.ends_with("title=n%C5%93ud+%26+co&priority=high") && body.len() < 4096, "{url}");
-
-        let body: Value = made(TargetKind::Slack).1.parse().unwrap();
-        let text = body["text"].as_str().unwrap();
-        assert!(text.len() <= 2000 && !text.contains('<') && !text.contains("@all"));
-
-        let (url, body) = made(TargetKind::Telegram);
-        assert!(
-            body.len() < 4096 && body.contains(r#""chat_id":"-5""#) && !(url + &body).contains("parse_mode")
-        );
+        let seconds = self.retry_after.or_else(|| self.parameter("retry_after")?.try_into().ok());
+        Err(NotSent {
+            error: CheckError::Other(format!("status-{}", self.status.as_u16())),
+            pause: Duration::from_secs(seconds.unwrap_or(0).min(MAX_RETRY_AFTER_S)),
+            extent,
+        })
     }
 }
+
+#[cfg(test)]
+mod tests;

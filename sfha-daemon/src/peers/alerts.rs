@@ -265,6 +265,7 @@ impl Alerts {
             title: title.to_owned(),
             text: text.to_owned(),
             pending,
+            attempts: BTreeMap::new(),
         }
     }
 }

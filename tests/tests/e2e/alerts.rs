@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use sfha_proto::alert::AlertsTested;
+use sfha_proto::alert::{AlertList, AlertsTested};
 use sfha_tests::cluster::{Cluster, MAX_WAIT, install_in};
 use sfha_tests::inbox::{INBOX, Inbox};
 use sfha_tests::lab::{LabOptions, wait_until};
@@ -115,6 +115,48 @@ fn a_message_outlasts_its_receiver_its_writer_and_a_restart() {
     assert!(ends.contains("Resolved: loss of node2") && ends.contains("Resolved: loss of quorum"));
     shows("All OK");
     assert!(run(cluster, 0, "sfha alert remove ops; sfha alert list").contains("no target"));
+}
+
+/// Exim takes 30 s for a mail on port 25, and 17 s for its greeting on port 26.
+const SLOW_EXIM: &str = "cat >/etc/exim4/exim4.conf <<END
+daemon_smtp_ports = 25 : 26
+acl_smtp_connect = accept delay = \\${if eq{\\$received_port}{26}{17s}{0s}}
+acl_smtp_mail = slow
+acl_smtp_rcpt = slow
+acl_smtp_data = slow
+queue_only
+keep_environment =
+begin acl
+slow:
+  accept delay = \\${if eq{\\$received_port}{25}{10s}{0s}}
+END
+systemd-run --unit mail exim4 -bdf";
+
+#[test]
+fn a_slow_mail_server_and_a_slow_webhook_get_a_message_once() {
+    let cluster = &Cluster::formed("slow", 3).unwrap();
+    let inbox = Inbox::open(cluster.lab()).unwrap();
+    inbox.answer_after(Duration::from_secs(30));
+    install_in(cluster.node(1), "exim4-daemon-light").unwrap();
+    run(cluster, 1, SLOW_EXIM);
+    for port in [25, 26] {
+        run(
+            cluster,
+            0,
+            &format!("sfha alert add mail{port} 'smtp://10.77.0.2:{port}?to=you@home.test&tls=no'"),
+        );
+    }
+    run(cluster, 0, &format!("sfha alert add ops http://{INBOX}/json; sfha status --wait 30s; sleep 2"));
+    cluster.node(2).cut().unwrap();
+    assert!(inbox.next_message().unwrap().contains("Incident: loss of node3"));
+
+    let mails = || run(cluster, 1, "exim4 -bpc").trim().parse::<u32>().unwrap();
+    let is_done = |node| {
+        let targets = cluster.ask::<AlertList>(node, &["alert", "list"]).unwrap().alerts;
+        targets.iter().all(|it| it.waiting == 0 && it.error.is_none())
+    };
+    wait_until("the delivery, or a copy", 3 * MAX_WAIT, || is_done(0) && is_done(1) || mails() > 2).unwrap();
+    assert_eq!((mails(), inbox.take("/json").len()), (2, 0), "mails, and repeated requests");
 }
 
 #[test]

@@ -6,6 +6,8 @@ use serde::{Deserialize, Serialize};
 use sfha_proto::alert::{Occasion, Trouble};
 use sfha_proto::status::CheckError;
 
+use super::attempts::{Attempts, Progress};
+
 /// A message is retried for this long, in seconds.
 const DAY: i64 = 86_400;
 
@@ -39,6 +41,9 @@ pub struct Message {
     pub text: String,
     /// The targets that have not received the message yet.
     pub pending: BTreeSet<String>,
+    /// For each of these targets, once a node has tried it.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub attempts: BTreeMap<String, Attempts>,
 }
 
 /// A message that has yet to be sent to one target.
@@ -48,6 +53,23 @@ pub struct Waiting {
     pub occasion: Occasion,
     pub troubles: BTreeSet<Trouble>,
     pub message: Message,
+}
+
+impl Waiting {
+    /// Whether both are the same message, whatever has happened to it in between.
+    #[must_use]
+    pub fn is(&self, other: &Self) -> bool {
+        (&self.id, self.occasion) == (&other.id, other.occasion)
+    }
+}
+
+impl Message {
+    fn merge(&mut self, other: &Self) {
+        self.pending = &self.pending & &other.pending;
+        for (target, theirs) in &other.attempts {
+            self.attempts.entry(target.clone()).or_default().merge(theirs);
+        }
+    }
 }
 
 impl Incident {
@@ -98,10 +120,7 @@ impl Book {
             let own = self.incidents.entry(id).or_insert_with(|| theirs.clone());
             own.open = &own.open & &theirs.open;
             for (occasion, theirs) in theirs.messages {
-                own.messages
-                    .entry(occasion)
-                    .and_modify(|it| it.pending = &it.pending & &theirs.pending)
-                    .or_insert(theirs);
+                own.messages.entry(occasion).and_modify(|it| it.merge(&theirs)).or_insert(theirs);
             }
         }
         for (target, theirs) in other.outcomes {
@@ -117,6 +136,7 @@ impl Book {
         self.outcomes.retain(|name, _| is_target(name));
         for message in self.incidents.values_mut().flat_map(|it| it.messages.values_mut()) {
             message.pending.retain(&is_target);
+            message.attempts.retain(|target, _| message.pending.contains(target));
             if message.pending.is_empty() {
                 message.text.clear();
             }
@@ -147,6 +167,14 @@ impl Book {
         all
     }
 
+    /// The waiting messages that are to be sent now. One that the target has left unanswered pauses, and delays no other.
+    #[must_use]
+    pub fn due(&self, target: &str, now: i64) -> Vec<Waiting> {
+        let mut all = self.waiting(target, now);
+        all.retain(|it| it.message.attempts.get(target).is_none_or(|it| it.is_due(now)));
+        all
+    }
+
     /// Whether the incident is only a node's own loss of quorum, and the other nodes have reported the loss of that
     /// node. The node that was cut off then has nothing to add.
     fn is_told_by_others(&self, incident: &Incident, target: &str) -> bool {
@@ -161,11 +189,25 @@ impl Book {
             && self.incidents.values().any(reports_it)
     }
 
-    pub fn delivered(&mut self, target: &str, sent: &Waiting) {
+    /// Records what has become of an attempt of `node`.
+    pub fn note(&mut self, target: &str, sent: &Waiting, node: &str, progress: Progress) {
         if let Some(message) =
             self.incidents.get_mut(&sent.id).and_then(|it| it.messages.get_mut(&sent.occasion))
         {
-            message.pending.remove(target);
+            message.attempts.entry(target.to_owned()).or_default().note(node, progress);
+        }
+    }
+
+    /// After the end of an incident, its beginning is not repeated: it would read as a new incident.
+    pub fn delivered(&mut self, target: &str, sent: &Waiting) {
+        for (occasion, message) in
+            self.incidents.get_mut(&sent.id).into_iter().flat_map(|it| &mut it.messages)
+        {
+            let is_overtaken = *occasion < sent.occasion
+                && message.attempts.get(target).is_some_and(Attempts::may_have_arrived);
+            if *occasion == sent.occasion || is_overtaken {
+                message.pending.remove(target);
+            }
         }
     }
 

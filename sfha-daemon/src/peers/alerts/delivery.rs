@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use sfha_config::alerts::Target;
-use sfha_core::alerts::{Waiting, rank};
+use sfha_core::alerts::{Progress, Waiting, rank};
 use sfha_core::refusal::not_found;
 use sfha_proto::Failure;
 use sfha_proto::alert::{AlertTested, AlertsTested, Occasion, TargetKind};
@@ -14,7 +14,7 @@ use tokio::time::sleep;
 use tracing::{info, warn};
 
 use super::{Alerts, INTERVAL};
-use crate::actuators::alerts::{Extent, NotSent, send};
+use crate::actuators::alerts::{ATTEMPT_TIMEOUT, CONNECT_TIMEOUT, Extent, NotSent, send};
 use crate::clock::{self, unix_now};
 use crate::peers::api::Request;
 use crate::peers::server::REQUEST_TIMEOUT;
@@ -23,10 +23,13 @@ use crate::peers::server::REQUEST_TIMEOUT;
 const FIRST_PAUSE: Duration = Duration::from_secs(5);
 const LONGEST_PAUSE: Duration = Duration::from_secs(60);
 
-/// How long only the node that wrote a message tries to send it, which is longer than one attempt. The other nodes then
-/// try in turn, because the writer may be dead, or without its line.
+/// How long only the node that wrote a message tries to send it, which is longer than an attempt to connect. The other
+/// nodes then try in turn, because the writer may be dead, or without its line.
 const WRITERS_LEAD: Duration = Duration::from_secs(18);
 const TURN: Duration = Duration::from_secs(4);
+
+/// The time limit of a heartbeat and of a test, which are not repeated. The node that asked for a test waits for it.
+const BRIEF_TIMEOUT: Duration = CONNECT_TIMEOUT;
 
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(60);
 
@@ -51,22 +54,31 @@ impl Alerts {
     }
 
     async fn serve(&self, name: &str, target: &Target) {
-        let waiting = || self.book.borrow().waiting(name, unix_now());
         let mut pause = FIRST_PAUSE;
         loop {
             clock::pause(INTERVAL).await;
-            let Some(first) = waiting().into_iter().next() else {
+            let Some(first) = self.due(name).into_iter().next() else {
                 pause = FIRST_PAUSE;
                 continue;
             };
-            let is_first =
-                || waiting().first().is_some_and(|it| (&it.id, it.occasion) == (&first.id, first.occasion));
+            let is_first = || self.due(name).first().is_some_and(|it| it.is(&first));
+            if self.is_sent_by(name, &first, &self.node.config.node.name) {
+                // A restart or a change of the settings has interrupted this node's last attempt.
+                self.note(name, &first, Progress::Ended);
+            }
             if first.message.node != self.node.config.node.name {
                 wait_while(WRITERS_LEAD + TURN * rank(&self.status()), is_first).await;
             }
             self.merge().await;
+            // Only one attempt is waited for: nodes without their line must not keep this one from its turn.
+            if let Some(sender) = self.other_sender(name, &first) {
+                let goes_on = || is_first() && self.other_sender(name, &first).as_ref() == Some(&sender);
+                wait_while(ATTEMPT_TIMEOUT, goes_on).await;
+                wait_while(TURN * rank(&self.status()), is_first).await;
+                self.merge().await;
+            }
             if is_first()
-                && let Err(failed) = self.send_all(name, target, waiting()).await
+                && let Err(failed) = self.send_all(name, target).await
             {
                 wait_while(pause.max(failed.pause), is_first).await;
                 pause = LONGEST_PAUSE.min(pause * 2);
@@ -74,29 +86,64 @@ impl Alerts {
         }
     }
 
-    async fn send_all(&self, name: &str, target: &Target, all: Vec<Waiting>) -> Result<(), NotSent> {
+    fn due(&self, name: &str) -> Vec<Waiting> {
+        self.book.borrow().due(name, unix_now())
+    }
+
+    fn note(&self, name: &str, alert: &Waiting, progress: Progress) {
+        self.change(|book| book.note(name, alert, &self.node.config.node.name, progress));
+    }
+
+    fn is_sent_by(&self, name: &str, alert: &Waiting, node: &str) -> bool {
+        let current = self.due(name).into_iter().find(|it| it.is(alert));
+        current.is_some_and(|it| it.message.attempts.get(name).is_some_and(|it| it.is_sending(node)))
+    }
+
+    /// Another node that runs, and is in the middle of an attempt to send this message.
+    fn other_sender(&self, name: &str, alert: &Waiting) -> Option<String> {
+        let state = self.core.state();
+        self.others()
+            .into_iter()
+            .map(|id| state.node_name(id))
+            .find(|node| self.is_sent_by(name, alert, node))
+    }
+
+    async fn send_all(&self, name: &str, target: &Target) -> Result<(), NotSent> {
         let mut outcome = Ok(());
-        for alert in all {
-            match send(target, &self.node.state.cluster, Some(&alert)).await {
-                Ok(()) => {
-                    info!(alert = name, incident = alert.id, occasion = ?alert.occasion, "an alert is delivered");
-                    self.change(|book| book.delivered(name, &alert));
-                }
-                Err(failed) => {
-                    warn!(alert = name, incident = alert.id, code = %failed.error, "cannot deliver an alert");
-                    let extent = failed.extent;
-                    outcome = Err(failed);
-                    match extent {
-                        Extent::Target => break,
-                        Extent::Message => {}
-                        Extent::SomeRecipients => self.change(|book| book.delivered(name, &alert)),
-                    }
-                }
+        for alert in self.due(name) {
+            // While the last message was on its way, another node may have taken this one.
+            if !self.due(name).iter().any(|it| it.is(&alert)) {
+                continue;
+            }
+            let Err(failed) = self.attempt(name, target, &alert).await else { continue };
+            let concerns_all = failed.extent == Extent::Target;
+            outcome = Err(failed);
+            if concerns_all {
+                break;
             }
         }
         self.change(|book| book.set_error(name, outcome.as_ref().err().map(|it| it.error.clone())));
         self.announce().await;
         outcome
+    }
+
+    async fn attempt(&self, name: &str, target: &Target, alert: &Waiting) -> Result<(), NotSent> {
+        self.note(name, alert, Progress::Begun);
+        let sent = send(target, &self.node.state.cluster, Some(alert), ATTEMPT_TIMEOUT).await;
+        match &sent {
+            Ok(()) => {
+                info!(alert = name, incident = alert.id, occasion = ?alert.occasion, "an alert is delivered")
+            }
+            Err(NotSent { error, extent, .. }) => {
+                warn!(alert = name, incident = alert.id, code = %error, ?extent, "cannot deliver an alert");
+            }
+        }
+        match sent.as_ref().err().map(|it| it.extent) {
+            None | Some(Extent::Address) => self.change(|book| book.delivered(name, alert)),
+            Some(Extent::Answer) => self.note(name, alert, Progress::Unanswered(unix_now())),
+            Some(Extent::Target | Extent::Message) => self.note(name, alert, Progress::Ended),
+        }
+        sent
     }
 
     /// Sends heartbeats to a target. The first node sends them while the cluster has quorum.
@@ -109,7 +156,7 @@ impl Alerts {
             if status.phase != Phase::Operational || (rank(&status) > 0 && before.is_none()) {
                 continue;
             }
-            let error = send(target, "", None).await.err().map(|it| it.error);
+            let error = send(target, "", None, BRIEF_TIMEOUT).await.err().map(|it| it.error);
             if error != before {
                 self.change(|book| book.set_error(name, error));
                 self.announce().await;
@@ -128,7 +175,10 @@ impl Alerts {
             troubles,
             message,
         };
-        Ok(send(&target, &self.node.state.cluster, Some(&alert)).await.err().map(|it| it.error))
+        Ok(send(&target, &self.node.state.cluster, Some(&alert), BRIEF_TIMEOUT)
+            .await
+            .err()
+            .map(|it| it.error))
     }
 
     /// Has each node send a test message to the `wanted` target, or to all targets.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use sfha_proto::alert::{AlertStatus, AlertTested, Trouble};
+use sfha_proto::alert::{AlertStatus, AlertTested, CHAT_MOVED, Trouble, UNKNOWN_TO_MONITOR};
 use sfha_proto::status::CheckError;
 
 use super::{Sentence, Tone, check_error, some_of};
@@ -38,15 +38,21 @@ pub fn troubles<'a>(all: impl Iterator<Item = &'a Trouble>) -> Vec<String> {
 }
 
 fn error(code: &CheckError) -> String {
-    code.as_str().strip_prefix("smtp-").map_or_else(
-        || check_error(code),
-        |code| t!("alert-smtp", code = format!("smtp-{code}"), number = code),
-    )
+    match code.as_str() {
+        UNKNOWN_TO_MONITOR => t!("alert-unknown-to-monitor"),
+        code if let Some(number) = code.strip_prefix("smtp-") => {
+            t!("alert-smtp", code = code, number = number)
+        }
+        _ => check_error(code),
+    }
 }
 
 pub fn target(it: &AlertStatus) -> Sentence {
     let name = it.name.as_str();
     match &it.error {
+        Some(code) if let Some(chat) = code.as_str().strip_prefix(CHAT_MOVED) => {
+            (Tone::Warn, t!("alert-chat-moved", name = name, chat = chat))
+        }
         Some(code) => (Tone::Warn, t!("alert-failing", name = name, why = error(code), count = it.waiting)),
         None => (Tone::Good, t!("alert-target", name = name, kind = it.kind.as_str(), count = it.waiting)),
     }
@@ -56,6 +62,10 @@ pub fn tested(it: &AlertTested) -> Sentence {
     let (name, node) = (it.name.as_str(), it.node.as_str());
     match &it.error {
         _ if !it.tested => (Tone::Warn, t!("alert-untested", name = name, node = node)),
+        Some(code) if let Some(chat) = code.as_str().strip_prefix(CHAT_MOVED) => {
+            let moved = t!("alert-chat-moved", name = name, chat = chat);
+            (Tone::Good, format!("{} {moved}", t!("alert-sent", name = name, node = node)))
+        }
         Some(code) => (Tone::Bad, t!("alert-not-sent", name = name, node = node, why = error(code))),
         None => (Tone::Good, t!("alert-sent", name = name, node = node)),
     }
