@@ -45,7 +45,7 @@ pub async fn follow(api: Api, books: Books) {
 
 /// A daemon that does not know the request closes the connection.
 async fn ask(api: &Api, id: NodeId) -> Option<Shared> {
-    let server = Server::node(id, api.core.state().nodes.get(&id)?, &BTreeSet::new());
+    let server = Server::node(api.core.state().nodes.get(&id)?);
     let deadline = Instant::now() + ANSWER_TIMEOUT;
     server.open(&api.key()?, deadline).await.ok()?.books(deadline).await.ok()
 }

@@ -175,11 +175,8 @@ impl Connection {
     }
 
     /// Reads what the node knows of the unreplicated data of the Compose projects.
-    pub(super) async fn books(self, deadline: Instant) -> Result<Shared, Failure> {
-        match self {
-            Self::Channel(mut channel) => ask(&mut channel, &Request::Books, deadline).await,
-            Self::Http(_) => Ok(Shared::new()),
-        }
+    pub(super) async fn books(mut self, deadline: Instant) -> Result<Shared, Failure> {
+        self.ask(&Request::Books, deadline).await
     }
 
     /// Reads the node's endpoint on its LAN.
