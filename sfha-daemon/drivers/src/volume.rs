@@ -55,7 +55,7 @@ mod tree;
 mod upkeep;
 
 pub use self::image::length_for;
-pub use crate::plan::volume::folder::{Content, first_unrestored, is_data_elsewhere};
+pub use crate::plan::volume::folder::{Content, first_unrestored};
 pub use backup::run;
 pub use project::{RESTORE_MARK, note_project_again};
 pub use protocol::{Destination, Order, Precopied, RELAY, Request, Survey, Unfit, socket};

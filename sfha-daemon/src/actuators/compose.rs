@@ -65,7 +65,7 @@ mod version;
 mod watched;
 mod yaml;
 
-pub use absence::{Books, Places, Shared};
+pub use absence::{Books, Shared};
 pub use data::Data;
 use inputs::Inputs;
 pub(crate) use inputs::{content, variables};
@@ -276,7 +276,6 @@ impl Project {
             record_file: file_in_volume("sfha-containers", name, files),
             own_volume: service.volume().map(|_| [HOME, name, "live"].iter().collect()),
             local_data: service.local_data,
-            excluded: service.exclude.clone(),
         };
         self.note(Note::Settings, &settings);
         start_timeout

@@ -5,7 +5,7 @@ use std::time::Duration;
 use sfha_core::NodeId;
 use sfha_core::agreement::placement::Constraints;
 use sfha_proto::readiness::{Obstacle, Readiness};
-use sfha_proto::status::{ClusterStatus, ServiceStatus};
+use sfha_proto::status::{ClusterStatus, ContainerProblem, ServiceStatus};
 use tokio::time::sleep;
 use tracing::{info, warn};
 
@@ -33,7 +33,7 @@ pub async fn follow(core: CoreHandle) {
 fn waiting(status: &ClusterStatus) -> impl Iterator<Item = &ServiceStatus> {
     status.services.iter().filter(|it| {
         it.holder.as_ref() == Some(&status.node)
-            && it.container_problems.values().any(|it| it.as_str() == "no-data")
+            && it.container_problems.values().any(|it| *it == ContainerProblem::NoData)
     })
 }
 

@@ -270,11 +270,11 @@ fn a_built_image_and_an_anonymous_volume_follow_a_replicated_project() {
         "sed -i 's|files:/files|&, more:/more|; s|true}|&, more: {}|' compose.yaml; sfha service restart wiki",
     );
     wait_said(second, "docker exec web sh -c 'echo kept >/more/log && echo written'", "written");
-    wait_lack(cluster, 0, Some(Obstacle::LocalData));
+    wait_lack(cluster, 0, Some(Obstacle::VolumeElsewhere));
     run(second, "sfha standby --yes || true");
-    wait_said(first, "sfha --lang fr status", "n’est pas répliqué");
+    wait_wiki(cluster, "the wait", |it| it.container_problems.get("web") == Some(&ContainerProblem::NoData));
     assert_eq!(containers(first, "docker"), 0);
-    run(second, "sfha unstandby; sfha service cleanup wiki");
+    run(second, "sfha unstandby");
     wait_wiki(cluster, "the end of the start", |it| it.holder.is_some() && it.problem.is_none());
     wait_said(second, "docker exec web busybox cat /more/log", "kept");
 

@@ -69,8 +69,7 @@ pub struct Settings {
     pub replicated: Vec<String>,
     /// The file that holds the [approved](super::approval) version.
     pub approval_file: Option<PathBuf>,
-    /// For a project with a volume, the file that records which host has each
-    /// [unreplicated](super::unreplicated) folder.
+    /// For a project with a volume, the file that records the [links](super::unreplicated) that lead into it.
     pub hosts_file: Option<PathBuf>,
     /// For a project with a volume, the file of its [record](super::record).
     pub record_file: Option<PathBuf>,
@@ -78,8 +77,6 @@ pub struct Settings {
     pub own_volume: Option<PathBuf>,
     #[serde(default)]
     pub local_data: bool,
-    #[serde(default)]
-    pub excluded: Vec<String>,
 }
 
 /// Tells the units of projects whether their services are in maintenance. Runs until the event loop has ended.

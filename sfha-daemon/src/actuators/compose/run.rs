@@ -14,6 +14,7 @@ use tokio::time::{Instant, sleep};
 use tracing::warn;
 
 use self::launch::Slot;
+use super::absence::Places;
 use super::adoption::{self, Book};
 use super::model::Model;
 use super::namesakes::Namesakes;
@@ -76,6 +77,7 @@ struct Prepared {
     /// As Compose gets it.
     model: Model,
     surroundings: Surroundings,
+    places: Mutex<Places>,
 }
 
 impl Project {
@@ -103,25 +105,15 @@ impl Project {
     async fn prepare(&self, written: Model, info: &Info, settings: &Settings) -> Result<Prepared> {
         let surroundings = Surroundings::of(&written, &settings.replicated).await?;
         if let Some(file) = &settings.hosts_file {
-            let left = data::left_behind(
-                &data::stores(&written, info, &settings.replicated).await?,
-                &settings.replicated,
-                &settings.excluded,
-            );
-            unreplicated::claim(
-                file,
-                &left,
-                &surroundings.links,
-                &nix::unistd::gethostname()?.to_string_lossy(),
-                settings.local_data,
-            )?;
+            unreplicated::claim(file, &surroundings.links, &nix::unistd::gethostname()?.to_string_lossy())?;
         }
         let mut model = written.clone();
         data::adopt_volumes(&mut model, info, &settings.replicated).await?;
         // A network that is still missing is ignored here, because Compose reports it.
         self.provide_networks(&model, true).await?;
         version::use_fetched(&mut model).await?;
-        Ok(Prepared { written, model, surroundings })
+        let places = Mutex::new(Places::at_start(self, &written, info, &settings.replicated).await?);
+        Ok(Prepared { written, model, surroundings, places })
     }
 
     async fn run(&self) -> Result<()> {
@@ -224,9 +216,8 @@ impl Run<'_> {
     }
 
     /// Whether a service must not start on this node now, because it would not find its data.
-    #[expect(clippy::unused_async)]
-    async fn lacks(&self, _service: &str) -> bool {
-        false
+    async fn lacks(&self, service: &str) -> bool {
+        self.prepared.places.lock().await.lack_for(self.project, service).await
     }
 
     /// The containers are not removed: that would delete their files, and lose their anonymous volumes.

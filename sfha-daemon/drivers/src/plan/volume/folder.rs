@@ -56,12 +56,6 @@ pub fn is_released(copy: u64, inode: u64, content: Content) -> bool {
     inode == copy && content != Content::Volume
 }
 
-/// Whether the files of a folder outside the volume are on the `last` host that ran the project, and not on `this` one.
-/// The project must not start here then.
-pub fn is_data_elsewhere(last: &str, this: &str, has_nothing: impl FnOnce() -> bool) -> bool {
-    last != this && has_nothing()
-}
-
 /// What is found after an import has begun to replace a folder with a mount.
 #[derive(Debug, Clone, Copy)]
 pub struct Replacement {
@@ -119,15 +113,6 @@ mod tests {
         ] {
             assert_eq!(source_of("/own", exists, origin, seen), source, "{exists} {origin:?} {seen:?}");
         }
-    }
-
-    #[test]
-    fn a_project_only_starts_on_an_empty_folder_where_it_has_left_it_empty() {
-        let cases = [("a", true), ("b", false), ("b", true)];
-        assert_eq!(
-            cases.map(|(this, is_empty)| is_data_elsewhere("a", this, || is_empty)),
-            [false, false, true]
-        );
     }
 
     #[test]
