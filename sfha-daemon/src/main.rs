@@ -1,5 +1,8 @@
 //! `sfhad`: the daemon, and the commands that work without it.
 
+// The compiler checks that a task is `Send` through all the calls that it awaits, down to the HTTP client.
+#![recursion_limit = "256"]
+
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io::{Read as _, Write as _};
 use std::os::unix::net::UnixDatagram;
