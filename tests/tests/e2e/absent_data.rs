@@ -4,14 +4,16 @@
 use sfha_proto::protect::{LeftKind, ProtectPlan};
 use sfha_proto::readiness::Obstacle;
 use sfha_tests::cluster::{Cluster, MAX_WAIT};
-use sfha_tests::lab::{Debian, wait_until};
+use sfha_tests::lab::{Debian, PLAIN_FOLDER, wait_until};
 
 use crate::common::lab_of;
 use crate::containers::{IMAGE, prepared_in};
 
-/// The first server has three disks. None is mounted again at a boot.
-const MOUNT: &str = "for disk in mnt/films mnt/uploads media/usb; do
-    mkdir -p /disks/$disk /$disk; mount --bind /disks/$disk /$disk; done";
+/// Mounts the three disks of the first server. A boot does not.
+fn mount() -> String {
+    let each = format!("mkdir -p {PLAIN_FOLDER}/$disk /$disk; mount --bind {PLAIN_FOLDER}/$disk /$disk");
+    format!("for disk in mnt/films mnt/uploads media/usb; do {each}; done")
+}
 
 /// The containers use a child of a disk, a whole disk, the parent of a disk, and what belongs to the node.
 const PHOTOS: [(&str, &str); 5] = [
@@ -72,6 +74,10 @@ impl Scene {
         });
     }
 
+    fn wait_in_sync(&self, node: &str) {
+        self.wait("a copy in sync", || self.0.look(2).is_some_and(|it| it.services[0].is_in_sync(node)));
+    }
+
     fn refuses_what_would_not_start_again(&self) {
         // A manager has the file of this stack in its own container.
         for folder in ["/data/compose/7", "/srv/copy"] {
@@ -113,22 +119,19 @@ impl Scene {
         );
         self.wait_running(0, ALL, "");
         self.wait_lack("wiki", 1, Obstacle::VolumeElsewhere, "wiki_pages");
-        self.wait_lack("photos", 1, Obstacle::NoData, "/mnt/uploads");
-        self.says(2, "! sfha status --exit-code", "/mnt/uploads is empty or not mounted");
-        self.says(2, "! sfha drill photos --yes", "/mnt/uploads");
+        self.wait_lack("photos", 1, Obstacle::NoData, "/media/usb");
+        self.says(2, "! sfha status --exit-code", "/media/usb is empty or not mounted");
+        self.says(2, "! sfha drill photos --yes", "/media/usb");
     }
 
     fn each_container_waits_for_its_own_data(&self) {
-        self.wait("a copy in sync", || {
-            self.0.look(2).is_some_and(|it| it.services.iter().any(|it| it.is_in_sync("node2")))
-        });
-        self.0.node(0).sync_disk().unwrap();
+        self.wait_in_sync("node2");
+        self.run(0, &format!("sync -f {PLAIN_FOLDER}"));
         self.0.node(0).cut().unwrap();
         self.wait_running(1, "extra monitor", "browser player uploader wiki");
-        self.says(2, "sfha resources", "/mnt/uploads/.sfha-accept");
+        self.says(2, "sfha resources", "/media/usb/.sfha-accept");
         self.run(1, "touch /mnt/uploads/.sfha-accept; mkdir -p /disk/new; touch /disk/new/a; mount --bind /disk /mnt/films");
         self.wait_running(1, "extra monitor player uploader", "browser wiki");
-        self.wait_lack("photos", 1, Obstacle::NoData, "/media/usb");
     }
 
     fn the_projects_return_to_their_data(&self) {
@@ -136,11 +139,14 @@ impl Scene {
         self.run(0, "touch /mnt/uploads/stray");
         self.wait_running(0, "wiki", "browser");
         self.says(0, "docker exec wiki_wiki_1 busybox cat /pages/a", "kept");
-        self.wait_lack("photos", 0, Obstacle::NoData, "/mnt/uploads");
+        self.wait_lack("photos", 0, Obstacle::NoPath, "/mnt/films/new");
+        self.wait_in_sync("node1");
         self.run(0, "sfha failover photos --to node1 --yes");
         self.wait_running(0, "extra monitor wiki", "browser player uploader");
-        self.run(0, MOUNT);
+        self.wait_lack("photos", 0, Obstacle::NoData, "/media/usb");
+        self.run(0, &mount());
         self.wait_running(0, ALL, "");
+        self.wait("all folders", || self.0.look(2).is_some_and(|it| it.services[0].ready_on == ["node1"]));
 
         self.run(
             0,
@@ -195,8 +201,10 @@ fn no_container_starts_without_its_data() {
     let cluster =
         Cluster::formed_in(lab_of(Debian::Bookworm, "absent").nodes(3).with_volatile_disks()).unwrap();
     let scene = Scene(prepared_in(cluster, Debian::Bookworm, "docker", &["docker.io", "docker-compose"]));
-    scene
-        .run(0, &format!("{MOUNT}; mkdir /mnt/films/new; touch /mnt/films/new/a /media/usb/b /media/readme"));
+    scene.run(
+        0,
+        &format!("{}; mkdir /mnt/films/new; touch /mnt/films/new/a /media/usb/b /media/readme", mount()),
+    );
     scene.write(0, "/srv/photos", &PHOTOS, "");
     for node in [0, 1] {
         scene.write(node, "/srv/wiki", &[("wiki", "volumes: ['pages:/pages']")], "volumes: {pages: {}}");

@@ -103,7 +103,7 @@ pub struct HostMount {
     pub kind: String,
     device: String,
     /// It is a replicated folder.
-    is_of_volume: bool,
+    pub is_of_volume: bool,
 }
 
 impl HostMount {
@@ -127,11 +127,10 @@ impl HostMount {
         !is_local_kind(&self.device, &self.kind)
     }
 
-    /// Whether it may be a disk or a share of the owner, and not a mount that comes and goes with a program.
-    pub fn holds_files(&self) -> bool {
-        !self.is_of_volume
-            && !["overlay", "nsfs", "squashfs"].contains(&self.kind.as_str())
-            && !self.point.iter().any(|it| it == ".zfs")
+    /// Whether it comes and goes with a program, as the root of a container or a snapshot does.
+    pub fn is_transient(&self) -> bool {
+        ["overlay", "nsfs", "squashfs"].contains(&self.kind.as_str())
+            || self.point.iter().any(|it| it == ".zfs")
     }
 }
 

@@ -58,7 +58,10 @@ impl Candidate<'_> {
             Some(found)
         } else if let Some(found) = self.surroundings().await? {
             Some(found)
-        } else if let Some(path) = self.missing_path().await? {
+        } else if let Some(path) = self.missing_path().await?
+            // Where containers wait, the status has to say for what.
+            && (self.absent.is_none() || self.project.running_version().is_none())
+        {
             Some((Obstacle::NoPath, path))
         } else if let Some(found) = self.absent.clone() {
             Some(found)

@@ -93,7 +93,6 @@ impl Hindered<'_> {
         let [nodes, names] = [&self.nodes, &self.resources]
             .map(|all| some_of(all.iter().map(|name| (*name).to_owned()).collect(), MAX_NAMES));
         match self.reason {
-            // The node takes over nevertheless.
             Obstacle::LocalData => {
                 t!(
                     "not-ready-data",

@@ -111,7 +111,10 @@ impl Places {
         let all = self.find(terms, &books.of(&terms.unit), None).await;
         books.change(&terms.unit, |book| {
             for (found, case) in all.iter().filter_map(|it| Some((it, it.case(terms)?))) {
-                let is_in_use = is_held && found.services.iter().any(|it| running.contains(it.as_str()));
+                // A container is about to start on a folder that has just come.
+                let has_come = case.role != Role::Volume && case.sight.content == Content::Files;
+                let is_in_use =
+                    is_held && (has_come || found.services.iter().any(|it| running.contains(it.as_str())));
                 match case.sight.content {
                     Content::Nothing if is_in_use && case.key.contains(INSIDE) => {
                         book.forget(case.key, case.me)
@@ -237,6 +240,7 @@ impl Places {
             }
             all.push(Found { key, role, sight, services: place.services });
         }
+        all.sort_by(|a, b| a.key.cmp(&b.key));
         all
     }
 }

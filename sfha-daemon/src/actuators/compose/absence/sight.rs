@@ -68,7 +68,7 @@ pub(super) fn look(path: &str, table: impl Fn() -> Vec<HostMount>) -> Look {
         ErrorKind::PermissionDenied => Content::Files,
         _ => Content::Unreadable,
     });
-    table.retain(HostMount::holds_files);
+    table.retain(|it| !it.is_of_volume);
     // Of several on one folder, the last one counts.
     let mount =
         table.iter().filter(|it| real.starts_with(&it.point)).max_by_key(|it| it.point.components().count());
@@ -84,7 +84,10 @@ pub(super) fn look(path: &str, table: impl Fn() -> Vec<HostMount>) -> Look {
         mount: mount.map(|it| it.point.display().to_string()),
         mounting: mount.map(|it| format!("{} {}", boot().trim(), it.id)),
     };
-    let inner = table.iter().filter_map(|it| it.point.strip_prefix(&real).ok()?.to_str());
+    let inner = table
+        .iter()
+        .filter(|it| !it.is_transient())
+        .filter_map(|it| it.point.strip_prefix(&real).ok()?.to_str());
     let inner = inner.filter(|it| !it.is_empty()).map(str::to_owned).collect();
     Look { sight: Sight { content, medium, site, is_accepted }, inner }
 }
