@@ -97,7 +97,7 @@ impl Home {
     }
 
     fn runs(&self, container: &str) -> bool {
-        self.server.run(self.holder, &format!("docker exec {container} cat /version")).is_ok()
+        self.server.run(self.holder, &format!("docker exec {container} busybox true")).is_ok()
     }
 
     fn wait_served(&self) {
