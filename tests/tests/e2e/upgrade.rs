@@ -190,10 +190,10 @@ fn each_version_joins_the_other_and_the_doctor_reads_the_clocks_of_both() {
     cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     cluster.wait_path(1, 2, "direct", MAX_WAIT).unwrap();
     let doctor = |environment: &str| {
-        cluster.node(1).sh(&format!("{environment} sfha --lang en doctor | grep -i clock")).unwrap()
+        cluster.node(1).sh(&format!("{environment} sfha --lang en doctor || true")).unwrap()
     };
     let said = doctor("");
-    assert!(said.contains("2 other nodes"), "{said}");
+    assert!(said.contains("2 other nodes have the same time"), "{said}");
     let said = doctor(
         "LD_PRELOAD='/usr/$LIB/faketime/libfaketimeMT.so.1' FAKETIME=-150 FAKETIME_DONT_FAKE_MONOTONIC=1",
     );
