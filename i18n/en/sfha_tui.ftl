@@ -677,6 +677,8 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [group-not-ready] the new service has to start on this node, together with { $name }, which cannot run there now. The status gives the reason. Repair that first.
         [protect-folder] a project cannot be replicated from a folder of the system, or from one that has a mount. Move the project to a folder of its own.
         [protect-room] all volumes together need this much in /var/lib/sfha-volumes, and { $node } has less. Make room there, exclude folders (--exclude), or give each volume a smaller size (--size, at least 512M).
+        [protect-large] this folder has { $size }, and { $node } lacks the room for it in /var/lib/sfha-volumes. Make room there, or exclude the folder (--exclude). To exclude only its large files, first move them out of the project's folder.
+        [protect-size] this folder has { $size }, which does not fit into a volume of that size. Use a larger --size or none, or exclude the folder (--exclude).
         [volume-nested] this folder, or one above it, is replicated already. To use it, give this service --with and the name of the service that replicates it.
         [volume-dropped] a folder cannot leave its volume. Remove the service, then add it again.
         [volume-size] use a size (--size) of 512M to 16T, and at least a quarter more than the data.
@@ -3795,6 +3797,7 @@ copy-warning = { $name } on { $nodes }: { $code ->
         [volume-filling] the volume is at least { $names }% full. Enlarge it: sfha volume grow { $name } SIZE
         [volume-fails] { $names }.
         [open-parents] every user can reach the files below { $names }. Give these folders the owner and mode that they have on the primary.
+        [old-files] these containers or programs still see old files, and not those of the volume. Restart them: { $names }
         [subvolumes] the subvolumes in { $names } are not replicated. Replace them by plain folders.
         [other-owners] the service could not use its files there. Give these users the primary's UID: { $names }
         [differs] snapshot { $names } does not match the primary's. A full copy replaces it.
@@ -3841,6 +3844,7 @@ operation-failed = { $title } has failed. { $problem ->
         [trial-failed] A takeover by { $nodes } is not proven.
         [not-returned] The group does not work again on { $nodes }. To see where it is: sfha status
         [no-dependency] A service that it needs does not run. The application goes on without sfha.
+        [not-imported] The files were not imported on { $nodes }. The service is removed, and the application goes on without sfha.
         [not-resumed] The service is removed, but { $nodes } was lost before it had started the project. Start it there with Compose.
         [no-address] No node could serve the VIP.
         [not-stopped] The service has not stopped on { $nodes }. Its files are unchanged.
@@ -3888,6 +3892,7 @@ driver-problem = { $problem ->
         [no-image] /var/lib/sfha-volumes/{ $names }.img is missing; mount its disk, or if it is lost for good, delete /var/lib/sfha/volumes/{ $names }.json to get a new copy
         [folder-in-use] { $names } could go on writing to the old files; stop these programs, or leave the folder, while sfha replaces it
         [folder-changed] another program wrote to { $names } during the import; stop that program, because the application will no longer use this folder
+        [open-parent] a parent folder lets in users whom the original keeps out, so the files are not shown on this node; give it the original's owner, mode and ACL: { $names }
         [no-room] the disk lacks room for the files as plain folders; free space for { $names }
         [disk-stalled] the disk that has its data does not answer; run dmesg there. The copy recovers when the disk does
         [disk-error] the disk of /var/lib/sfha-volumes is full or has failed a write; run df and dmesg there. sfha mounts the volume again once no program uses it
@@ -3948,11 +3953,13 @@ left-volumes = The replicated folders of this node will be empty after its next 
 releasing-next = The cluster keeps trying. To see why, run there: sfha logs
 plan-volume = { $name } can keep running on { $node } while these folders are copied into a volume:
 plan-volume-copies = It takes { $size } in /var/lib/sfha-volumes on { $nodes }.
-    What each node has in these folders is kept as *.sfha-old-DATE.
+    What each node has in these folders is kept in /var/lib/sfha-originals.
     A failure loses the last seconds of writes; during a large upload, up to { $time }.
 plan-folder-containers = Other containers use { $path } on { $node }: { $names }. sfha restarts them. They can only use the folder while the service runs on { $node }.
 plan-folder-programs = Other programs use { $path } on { $node }: { $names }. They will see the old files, read-only, until they are restarted or leave the folder.
 ask-volume = Replicate these files?
+plan-backups = The folders become mounts: a backup with tar --one-file-system or rsync -x skips them. Name each one in it, or use: sfha volume run
+plan-moments = These services share a network: { $names }. After a failure, their volumes can return to different moments, and one may have records of files that another lacks. To avoid that, merge such projects into one.
 volume-editable = The files of { $name } can be edited on { $node }.
 volume-cd = A shell that is in one of these folders still sees the old one. Type there: cd .
 ask-volume-restore = Stop { $name } and return its files to { $snapshot }? The present ones will be kept.

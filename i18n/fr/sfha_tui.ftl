@@ -693,6 +693,8 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [group-not-ready] le nouveau service doit démarrer sur ce nœud avec { $name }, qui ne peut pas y tourner pour l’instant. L’état du cluster en donne la raison. Corrigez d’abord ce problème.
         [protect-folder] un projet ne peut pas être répliqué depuis un dossier système, ni depuis un dossier qui contient un montage. Placez-le dans un dossier à lui.
         [protect-room] c’est la place qu’exigent tous les volumes réunis dans /var/lib/sfha-volumes, et { $node } en a moins. Libérez-y de la place, excluez des dossiers (--exclude), ou réduisez la taille de chaque volume (--size, 512M au minimum).
+        [protect-large] ce dossier contient { $size }, et { $node } manque de place pour lui dans /var/lib/sfha-volumes. Libérez-y de la place, ou excluez le dossier (--exclude). Pour n’exclure que ses gros fichiers, sortez-les d’abord du dossier du projet.
+        [protect-size] ce dossier contient { $size }, trop pour un volume de cette taille. Augmentez ou retirez --size, ou excluez le dossier (--exclude).
         [volume-nested] ce dossier, ou un dossier parent, est déjà répliqué. Pour l’utiliser, associez ce service (--with) à celui qui le réplique.
         [volume-dropped] un dossier ne peut pas quitter son volume. Retirez le service, puis ajoutez-le de nouveau.
         [volume-size] indiquez une taille (--size) de 512M à 16T, qui dépasse d’au moins un quart celle des données.
@@ -3813,6 +3815,7 @@ copy-warning = { $name } sur { $nodes } : { $code ->
         [volume-filling] le volume est plein à au moins { $names } %. Agrandissez-le : sfha volume grow { $name } TAILLE
         [volume-fails] { $names }.
         [open-parents] tous les utilisateurs peuvent accéder aux fichiers situés sous { $names }. Donnez à ces dossiers le propriétaire et les droits qu’ils ont sur le primaire.
+        [old-files] ces conteneurs ou programmes voient encore d’anciens fichiers, et non ceux du volume. Redémarrez-les : { $names }
         [subvolumes] les sous-volumes de { $names } ne sont pas répliqués. Remplacez-les par des dossiers ordinaires.
         [other-owners] le service n’y aurait pas accès à ses fichiers. Donnez à ces utilisateurs l’UID du primaire : { $names }
         [differs] l’instantané { $names } ne correspond pas à celui du primaire. Une copie complète le remplace.
@@ -3859,6 +3862,7 @@ operation-failed = { $title } : échec. { $problem ->
         [trial-failed] La reprise par { $nodes } n’est pas prouvée.
         [not-returned] Le groupe n’a pas repris sur { $nodes }. Pour voir où il est : sfha status
         [no-dependency] Un service dont il dépend ne tourne pas. L’application continue sans sfha.
+        [not-imported] L’import des fichiers a échoué sur { $nodes }. Le service est retiré, et l’application continue sans sfha.
         [not-resumed] Le service est retiré, mais { $nodes } a été perdu avant d’avoir démarré le projet. Démarrez-le sur ce nœud avec Compose.
         [no-address] Aucun nœud n’a pu porter la VIP.
         [not-stopped] Le service ne s’est pas arrêté sur { $nodes }. Ses fichiers sont inchangés.
@@ -3906,6 +3910,7 @@ driver-problem = { $problem ->
         [no-image] /var/lib/sfha-volumes/{ $names }.img est introuvable ; montez son disque ou, s’il est définitivement perdu, supprimez /var/lib/sfha/volumes/{ $names }.json pour obtenir une nouvelle copie
         [folder-in-use] les anciens fichiers pourraient encore être modifiés par { $names } ; arrêtez ces programmes, ou quittez le dossier, le temps que sfha le remplace
         [folder-changed] un autre programme a écrit dans { $names } pendant l’import ; arrêtez-le, car l’application n’utilisera plus ce dossier
+        [open-parent] un dossier parent admet des utilisateurs que l’original refuse, et les fichiers restent donc masqués sur ce nœud ; donnez-lui le propriétaire, le mode et les ACL de l’original : { $names }
         [no-room] le disque manque de place pour remettre les fichiers dans des dossiers ordinaires ; libérez de l’espace pour { $names }
         [disk-stalled] le disque de ses données ne répond plus ; consultez dmesg sur ce nœud. La copie repartira avec le disque
         [disk-error] le disque de /var/lib/sfha-volumes est plein ou a refusé une écriture ; consultez df et dmesg sur ce nœud. sfha remontera le volume dès qu’aucun programme ne l’utilisera
@@ -3966,11 +3971,13 @@ left-volumes = Les dossiers répliqués de ce nœud seront vides à son prochain
 releasing-next = Le cluster continue ses tentatives. Pour connaître la cause, lancez sur ce nœud : sfha logs
 plan-volume = { $name } peut continuer de tourner sur { $node } pendant la copie de ces dossiers dans un volume :
 plan-volume-copies = Il occupe { $size } dans /var/lib/sfha-volumes sur { $nodes }.
-    Sur chaque nœud, le contenu actuel de ces dossiers est conservé sous *.sfha-old-DATE.
+    Sur chaque nœud, le contenu actuel de ces dossiers est conservé dans /var/lib/sfha-originals.
     Une panne fait perdre les dernières secondes d’écritures ; pendant un gros envoi, jusqu’à { $time }.
 plan-folder-containers = D’autres conteneurs utilisent { $path } sur { $node } : { $names }. sfha les redémarre. Ils ne pourront utiliser ce dossier que si le service tourne sur { $node }.
 plan-folder-programs = D’autres programmes utilisent { $path } sur { $node } : { $names }. Ils verront les anciens fichiers, en lecture seule, jusqu’à ce qu’ils redémarrent ou quittent le dossier.
 ask-volume = Répliquer ces fichiers ?
+plan-backups = Les dossiers deviennent des montages : une sauvegarde par tar --one-file-system ou rsync -x les ignore. Nommez-y chacun d’eux, ou utilisez : sfha volume run
+plan-moments = Ces services partagent un réseau : { $names }. Après une panne, leurs volumes peuvent revenir à des instants différents, et l’un peut mentionner des fichiers absents de l’autre. Pour l’éviter, réunissez ces projets en un seul.
 volume-editable = Les fichiers de { $name } sont modifiables sur { $node }.
 volume-cd = Un shell ouvert dans l’un de ces dossiers voit encore l’ancien. Tapez-y : cd .
 ask-volume-restore = Arrêter { $name } et ramener ses fichiers à { $snapshot } ? Les fichiers actuels seront conservés.

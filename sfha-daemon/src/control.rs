@@ -27,5 +27,6 @@ pub mod operations;
 mod precopy;
 mod protect;
 mod settings_requests;
+mod shared_networks;
 mod simulate;
 mod volume_requests;

@@ -461,6 +461,8 @@ pub struct ServiceChecked {
     pub last_holder: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub volume: Option<crate::volume::VolumePlan>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub shared_networks: Vec<crate::protect::SharedNetwork>,
 }
 
 /// Parameters of `standby` and `unstandby`.

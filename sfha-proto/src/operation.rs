@@ -148,6 +148,9 @@ codes! {
         NoAddress = "no-address",
         /// A resource that the new service goes with does not run.
         NoDependency = "no-dependency",
+        /// The files could not be imported into the volume; `error` says why. The service is removed again, and what
+        /// ran of the application is started without sfha.
+        NotImported = "not-imported",
         /// The service was removed, but its last holder was lost before that node had started the Compose project
         /// again.
         NotResumed = "not-resumed",

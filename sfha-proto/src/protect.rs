@@ -45,6 +45,18 @@ pub struct ProtectPlan {
     pub skipped: Vec<Skipped>,
     /// The containers and programs outside the projects that use the replicated folders.
     pub folder_users: Vec<FolderUsers>,
+    /// The Docker networks that a new service shares with another service. After a failure, the volumes of these
+    /// services can return to different moments.
+    #[serde(default)]
+    pub shared_networks: Vec<SharedNetwork>,
+}
+
+/// A Docker network of several projects whose files are in different volumes.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct SharedNetwork {
+    pub name: String,
+    /// The services of these projects.
+    pub services: Vec<String>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

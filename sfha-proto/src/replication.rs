@@ -177,6 +177,10 @@ codes! {
         /// Another program wrote to an anonymous Docker volume at the end of its import. The code is followed by a colon
         /// and the folder of that volume.
         FolderChanged = "folder-changed",
+        /// A parent of a replicated folder would let in users whom the original's parent keeps out, so this node does not
+        /// show the files. The code is followed by a colon, that parent and the rights that it needs, as in
+        /// `open-parent: /home/anna (anna:anna 700)`.
+        OpenParent = "open-parent",
         /// A disk has no room to turn the files of a volume into plain folders. The code is followed by a colon, the
         /// folder and the missing space, as in `no-room: /srv/wiki (+120M)`.
         NoRoom = "no-room",
@@ -249,6 +253,8 @@ codes! {
         /// The folders in `names`, which are parents of replicated folders, keep other users out on the primary. On
         /// this node, every user can enter them.
         OpenParents = "open-parents",
+        /// The containers and programs in `names` still see files that the volume has replaced.
+        OldFiles = "old-files",
         /// The indexes of the databases in `names` were built with a version of glibc or ICU that differs from this
         /// node's.
         OtherCollation = "other-collation",

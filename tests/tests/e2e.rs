@@ -99,6 +99,8 @@ mod network;
 mod observability;
 #[path = "e2e/ocf.rs"]
 mod ocf;
+#[path = "e2e/odd_folders.rs"]
+mod odd_folders;
 #[path = "e2e/one_resource.rs"]
 mod one_resource;
 #[path = "e2e/postgresql.rs"]

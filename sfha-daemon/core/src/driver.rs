@@ -53,6 +53,9 @@ pub struct Context {
     /// This is the last primary of a volume, and no node is about to start the service.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_idle: bool,
+    /// The last primary of a volume is another node, and runs no service. This copy receives what is edited there.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub follows_edits: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

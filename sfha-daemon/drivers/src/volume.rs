@@ -43,7 +43,9 @@ mod release;
 mod report;
 mod reserve;
 mod room;
+mod running;
 mod server;
+mod shelf;
 mod sources;
 mod spool;
 mod store;
@@ -56,9 +58,10 @@ mod upkeep;
 
 pub use self::image::length_for;
 pub use crate::plan::volume::folder::{Content, first_unrestored};
+pub use crate::plan::volume::rights::open_parent;
 pub use backup::run;
 pub use project::{RESTORE_MARK, note_project_again};
-pub use protocol::{Destination, Order, Precopied, RELAY, Request, Survey, Unfit, socket};
+pub use protocol::{Destination, Order, Precopied, RELAY, Request, Source, Survey, Unfit, socket};
 pub use release::hand_back;
 pub use server::serve;
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::de::DeserializeOwned;
 use sfha_core::config::resources::Service;
 use sfha_core::driver::{Answer, Context, Step};
-use sfha_drivers::volume::{Order, Request, Settings, socket};
+use sfha_drivers::volume::{Order, Request, Settings, Source, socket};
 use sfha_proto::replication::DriverProblem;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::UnixStream;
@@ -115,7 +115,7 @@ impl<'a> Volume<'a> {
     }
 
     pub async fn step(&self, step: Step, context: &Context, progress: impl Fn(u8)) -> Answer {
-        let Context { generation, replace, is_idle, .. } = *context;
+        let Context { generation, replace, is_idle, follows_edits, .. } = *context;
         let is_primary = Some(context.address.is_some() && context.address == context.primary_address);
         let (order, limit) = match (step, context.address.zip(context.primary_address)) {
             (Step::Stop, _) => return self.end().await,
@@ -129,8 +129,10 @@ impl<'a> Volume<'a> {
                 (Order::StartChosen, Duration::MAX)
             }
             (Step::Start, _) => (Order::Start { import: None, is_primary }, Duration::MAX),
-            (Step::Position, _) => {
-                (Order::Position { is_idle, is_primary: is_primary == Some(true) }, QUERY_TIMEOUT)
+            (Step::Position, nodes) => {
+                let edits =
+                    nodes.filter(|_| follows_edits).map(|(me, primary)| Source { me, primary, generation });
+                (Order::Position { is_idle, is_primary: is_primary == Some(true), edits }, QUERY_TIMEOUT)
             }
             // Not `Lead`, which could arrive after the stop.
             (Step::Lead, _) => (Order::Confirm, QUERY_TIMEOUT),

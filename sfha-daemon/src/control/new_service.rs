@@ -13,7 +13,7 @@ use sfha_proto::message::{ServiceAddParams, ServiceChecked};
 use sfha_proto::{ErrorCode, Failure};
 
 use super::examine::{examine, last_primary, not_replicable};
-use super::volume_requests;
+use super::{shared_networks, volume_requests};
 use crate::actuators::compose::{Data, Project};
 use crate::actuators::driver;
 use crate::actuators::ocf::Described;
@@ -24,7 +24,12 @@ pub async fn add(runtime: &Runtime, params: ServiceAddParams) -> Result<(), Fail
 }
 
 pub async fn check(runtime: &Runtime, params: ServiceAddParams) -> Result<ServiceChecked, Failure> {
-    Ok(plan(runtime, &runtime.core.state(), params).await?.1)
+    let (state, is_replicated) = (runtime.core.state(), params.replicate.is_some());
+    let (command, mut found) = plan(runtime, &state, params).await?;
+    if is_replicated {
+        found.shared_networks = shared_networks::find(&state, &state.after(&command)?).await;
+    }
+    Ok(found)
 }
 
 /// Returns the command that adds a service to `state`, and what an operator should know before it is applied.

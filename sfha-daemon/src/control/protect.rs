@@ -3,6 +3,7 @@
 
 mod address;
 mod projects;
+mod room;
 
 use std::collections::BTreeSet;
 
@@ -13,14 +14,13 @@ use sfha_core::state::operation::{Addition, Task};
 use sfha_core::state::sharing::Limits;
 use sfha_core::{ClusterState, Command, operation};
 use sfha_proto::message::ServiceAddParams;
-use sfha_proto::protect::{LeftBehind, LeftKind, PlannedService, ProtectParams, ProtectPlan};
-use sfha_proto::replication::DriverProblem;
+use sfha_proto::protect::{LeftBehind, LeftKind, PlannedService, ProtectParams, ProtectPlan, Skipped};
 use sfha_proto::settings::ServiceSettings;
 use sfha_proto::volume::Replicate;
 use sfha_proto::{ErrorCode, Failure};
 
 use self::projects::Chosen;
-use super::{inspect_requests, new_service, operations, volume_requests};
+use super::{inspect_requests, new_service, operations, shared_networks, volume_requests};
 use crate::actuators::compose::Project;
 use crate::inspect::find::names;
 use crate::io::systemd::Systemd;
@@ -35,17 +35,37 @@ pub async fn run(runtime: &Runtime, params: ProtectParams) -> Result<ProtectPlan
     };
     check_node(runtime, &state)?;
     let found = inspect_requests::find(runtime, &Systemd::default()).await?;
-    let projects = projects::choose(&state, &found.candidates, &params, &mut plan).await?;
+    let mut projects = projects::choose(&state, &found.candidates, &params, &mut plan).await?;
     if projects.is_empty() {
         return Ok(plan);
     }
     let (vip, first) = address::choose(runtime, &state, &params, found.lan_address)?;
     let next = first.as_ref().map_or_else(|| Ok((*state).clone()), |it| state.after(it))?;
     plan.vip = Some(vip.clone());
-    let mut planner = Planner { runtime, params: &params, next, commands: Vec::new(), plan };
-    planner.add_all(&projects).await?;
-    address::check_group(runtime, &planner.next, &vip.name)?;
-    planner.check_room().await?;
+    let mut first_failure = None;
+    // A project that cannot be added is skipped. The others are then planned again, because they may share its folders.
+    let mut planner = loop {
+        let mut planner = Planner {
+            runtime,
+            params: &params,
+            next: next.clone(),
+            commands: Vec::new(),
+            largest: Vec::new(),
+            plan: plan.clone(),
+        };
+        let Err(Refusal { folders, failure }) = planner.add_all(&projects).await else { break planner };
+        let is_hit = |it: &mut Chosen| it.data.paths.all().any(|path| is_inside(path, &folders));
+        let hit = Vec::from_iter(projects.extract_if(.., is_hit));
+        if hit.is_empty() || !params.folders.is_empty() {
+            return Err(failure);
+        }
+        let first_failure = first_failure.get_or_insert(failure.clone());
+        if projects.is_empty() {
+            return Err(first_failure.clone());
+        }
+        plan.skipped.extend(hit.into_iter().map(|it| Skipped { project: it.folder, error: failure.clone() }));
+    };
+    planner.plan.shared_networks = shared_networks::find(&state, &planner.next).await;
     if !params.dry_run {
         planner.begin(first).await?;
     }
@@ -75,6 +95,25 @@ fn free_name(state: &ClusterState, path: &str) -> String {
     names::propose(&format!("{}{path}", compose::PREFIX), &taken)
 }
 
+/// Why a plan fails.
+struct Refusal {
+    /// Another plan may succeed without the projects that use these folders.
+    folders: Vec<String>,
+    failure: Failure,
+}
+
+impl Refusal {
+    fn about(folder: &str, failure: Failure) -> Self {
+        Self { folders: vec![folder.to_owned()], failure: room::name_folder(failure) }
+    }
+}
+
+impl From<Failure> for Refusal {
+    fn from(failure: Failure) -> Self {
+        Self { folders: Vec::new(), failure }
+    }
+}
+
 struct Planner<'a> {
     runtime: &'a Runtime,
     params: &'a ProtectParams,
@@ -82,21 +121,26 @@ struct Planner<'a> {
     next: ClusterState,
     /// One command for each service of the plan.
     commands: Vec<Command>,
+    /// The largest folder of each service of the plan, with its bytes.
+    largest: Vec<(String, u64)>,
     plan: ProtectPlan,
 }
 
 impl Planner<'_> {
-    async fn add_all(&mut self, projects: &[Chosen]) -> Result<(), Failure> {
+    async fn add_all(&mut self, projects: &[Chosen]) -> Result<(), Refusal> {
         let paths = Vec::from_iter(projects.iter().map(|it| &it.data.paths));
         let limits =
             Limits { state: &self.next, mounts: &projects[0].data.mounts, excluded: &self.params.exclude };
         for folder in limits.shared(&paths) {
             let name = free_name(&self.next, &format!("{}-files", folder.trim_end_matches("/_data")));
             let unit = format!("{FOLDER_UNIT}{name}.service");
-            self.add(name, unit, vec![folder], ServiceSettings::default()).await?;
+            let added = self.add(name, unit, vec![folder.clone()], ServiceSettings::default()).await;
+            added.map_err(|failure| Refusal::about(&folder, failure))?;
         }
         for project in projects {
-            self.add_project(project).await?;
+            self.add_project(project)
+                .await
+                .map_err(|failure| Refusal::about(&project.data.paths.folder, failure))?;
         }
         for users in self.plan.folder_users.iter_mut().filter(|it| it.node == self.plan.node) {
             users.containers.retain(|name| projects.iter().all(|it| !it.containers.contains(name)));
@@ -105,13 +149,16 @@ impl Planner<'_> {
         // An operator who excludes a folder counts on it not being copied.
         for folder in &self.params.exclude {
             if self.plan.services.iter().any(|it| is_inside(folder, &it.folders)) {
-                return Err(invalid("exclude", folder, "exclude-replicated"));
+                return Err(invalid("exclude", folder, "exclude-replicated").into());
             }
-            if !self.next.services.values().any(|it| is_inside(folder, &it.exclude)) {
-                return Err(invalid("exclude", folder, "exclude"));
+            let is_used = self.next.services.values().any(|it| is_inside(folder, &it.exclude));
+            // A project that is skipped may use it.
+            if !is_used && self.plan.skipped.is_empty() {
+                return Err(invalid("exclude", folder, "exclude").into());
             }
         }
-        Ok(())
+        self.plan.vip.iter().try_for_each(|vip| address::check_group(self.runtime, &self.next, &vip.name))?;
+        self.check_room().await
     }
 
     async fn add_project(&mut self, chosen: &Chosen) -> Result<(), Failure> {
@@ -165,6 +212,7 @@ impl Planner<'_> {
         self.commands.push(command);
         self.leave(&name, found.local_data.into_iter().map(|it| (LeftKind::Data, it)));
         let volume = found.volume.unwrap_or_default();
+        self.largest.push(volume.folders.iter().max_by_key(|(_, bytes)| *bytes).cloned().unwrap_or_default());
         self.plan.folder_users.extend(volume.users);
         self.plan.services.push(PlannedService {
             name,
@@ -191,25 +239,28 @@ impl Planner<'_> {
     }
 
     /// Checks that each node has room for all new volumes together. Each one fits alone, but they all lie on one disk.
-    async fn check_room(&mut self) -> Result<(), Failure> {
+    async fn check_room(&mut self) -> Result<(), Refusal> {
         let name = &self.plan.services[0].name;
         let nodes = Vec::from_iter(self.next.data_nodes(name));
         self.plan.nodes = nodes.iter().map(|it| self.next.node_name(*it)).collect();
         let bytes = self.plan.services.iter().map(|it| sfha_drivers::volume::length_for(it.size_bytes)).sum();
-        volume_requests::check_room(self.runtime, name, &nodes, bytes).await.map_err(|failure| match failure
-            .details
-            .get("node")
-        {
-            Some(node)
-                if failure
-                    .details
-                    .get("problem")
-                    .is_some_and(|it| it == DriverProblem::DiskFull.as_str()) =>
-            {
-                invalid("size", &Size(bytes).to_string(), "protect-room").with("node", node.clone())
-            }
-            _ => failure,
-        })
+        let Err(failure) = volume_requests::check_room(self.runtime, name, &nodes, bytes).await else {
+            return Ok(());
+        };
+        let Some(node) = failure.details.get("node").filter(|_| volume_requests::lacks_room(&failure)) else {
+            return Err(failure.into());
+        };
+        let sizes = Vec::from_iter(self.plan.services.iter().map(|it| it.size_bytes));
+        Err(
+            match room::first_to_leave(&sizes, self.params.size_bytes.is_some()).map(|it| &self.largest[it]) {
+                Some((folder, bytes)) => {
+                    Refusal::about(folder, room::too_large(folder, *bytes, node.clone()))
+                }
+                None => invalid("size", &Size(bytes).to_string(), "protect-room")
+                    .with("node", node.clone())
+                    .into(),
+            },
+        )
     }
 
     /// Queues the additions, one after the other. `first` is the command that adds the new VIP, if there is one.

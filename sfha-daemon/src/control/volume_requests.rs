@@ -15,7 +15,7 @@ use sfha_core::refusal::invalid;
 use sfha_core::state::Node;
 use sfha_core::state::sharing::Limits;
 use sfha_core::{ClusterState, NodeId};
-use sfha_drivers::volume::{Content, Request, Survey, Unfit, first_unrestored};
+use sfha_drivers::volume::{Content, Request, Survey, Unfit, first_unrestored, open_parent};
 use sfha_proto::compat::Feature;
 use sfha_proto::message::NameParams;
 use sfha_proto::replication::{CopyParams, CopyState, CopyStatus, DriverProblem};
@@ -132,12 +132,20 @@ pub async fn check_change(
     }
     let volumes = find(runtime, name).into_iter().flat_map(|it| it.copies).filter_map(|it| it.volume);
     let used = volumes.map(|it| it.size_bytes.saturating_sub(it.free_bytes)).max();
-    let size = fitting_size(new, used.unwrap_or_default(), own.needed_bytes())?;
+    let largest = added.iter().zip(own.bytes.clone()).max_by_key(|(_, bytes)| *bytes);
+    let with_largest = |failure: Failure| match largest {
+        Some((folder, bytes)) if lacks_room(&failure) => {
+            failure.with(LARGEST, folder.as_str()).with("bytes", bytes)
+        }
+        _ => failure,
+    };
+    let size = fitting_size(new, used.unwrap_or_default(), own.needed_bytes()).map_err(with_largest)?;
     let (files, compares) = (own.files, own.compares);
     let sizes = added.iter().cloned().zip(own.bytes.clone()).collect();
     let folders = NewFolders { paths: &added, unit, source, own };
     folders.check_source(runtime, name)?;
     let users = check_nodes(runtime, name, &nodes, Some(folders), size).await.map_err(|failure| {
+        let failure = with_largest(failure);
         let is_of_copy = failure.details.get("node").is_some_and(|it| *it != next.node_name(source));
         if old.is_none() && is_of_copy && failure.code == ErrorCode::VolumeFailed {
             failure.with("what", "copy")
@@ -161,6 +169,15 @@ pub async fn check_change(
             nodes: nodes.into_iter().map(|node| next.node_name(node)).collect(),
         })),
     }
+}
+
+/// The detail of a refusal for lack of room that names the largest of the new folders.
+pub const LARGEST: &str = "largest";
+
+/// Whether a volume is refused because it is too small for its files, or too large for a disk.
+pub fn lacks_room(failure: &Failure) -> bool {
+    let has = |key: &str, value: &str| failure.details.get(key).is_some_and(|it| it == value);
+    has("problem", DriverProblem::DiskFull.as_str()) || has("reason", "volume-size")
 }
 
 /// Folders that are to be imported, and what their source has in them.
@@ -423,6 +440,12 @@ async fn check_nodes(
         }
         if let Some(folder) = new.and_then(|it| it.only_in(&found)) {
             return Err(invalid("folders", folder, "volume-elsewhere").with("node", node.name));
+        }
+        let mut folders = new.iter().flat_map(|new| new.paths.iter().map(|it| (it, &new.own.rights)));
+        if let Some(parent) =
+            folders.find_map(|(it, own)| open_parent(it.as_ref(), own.get(Path::new(it)), own, &found.rights))
+        {
+            return Err(failed(runtime, node.id, &DriverProblem::OpenParent.about(&parent)));
         }
         Ok(Vec::from_iter(found.users.into_iter().map(|it| FolderUsers { node: node.name.clone(), ..it })))
     });

@@ -46,6 +46,8 @@ pub struct Container {
     config: Config,
     #[serde(default)]
     pub mounts: Option<Vec<Mounted>>,
+    #[serde(default)]
+    network_settings: Value,
 }
 
 #[derive(Debug, Clone, Deserialize)]
@@ -171,6 +173,15 @@ impl Container {
             let ip = it["HostIp"].as_str()?.parse().unwrap_or(Ipv4Addr::UNSPECIFIED.into());
             Some(SocketAddr::new(ip, it["HostPort"].as_str()?.parse().ok().filter(|port| *port != 0)?))
         })
+    }
+
+    /// The names of its networks, including `host`.
+    pub fn networks(&self) -> impl Iterator<Item = &String> {
+        self.network_settings["Networks"]
+            .as_object()
+            .into_iter()
+            .flat_map(|it| it.keys())
+            .filter(|it| *it != "none")
     }
 
     pub fn health(&self) -> Health {

@@ -195,12 +195,15 @@ impl ServiceStatus {
         self.state != ServiceState::Active && self.is_in_sync(node) && own.iter().any(is_ahead)
     }
 
-    /// Whether the writes of that node can still reach another copy without an operator. No copy follows a stopped
-    /// service, and a database that has stopped sends nothing more. A volume goes on sending.
+    /// Whether the writes of that node can still reach another copy without an operator. A database that has stopped
+    /// sends nothing more. A volume goes on sending, also while its service is stopped.
     #[must_use]
     pub fn can_pass_on_writes_of(&self, node: &str) -> bool {
-        use CopyState::{Following, Primary, Starting, Waiting};
-        let runs = |it: &CopyStatus| matches!(it.state, Primary | Starting | Following | Waiting);
+        use CopyState::{Following, Primary, Starting, Stopped, Waiting};
+        let runs = |it: &CopyStatus| {
+            matches!(it.state, Primary | Starting | Following | Waiting)
+                || (it.state == Stopped && it.volume.is_some() && (it.behind || self.is_in_sync(&it.node)))
+        };
         let is_ahead = |it: &WaitsFor| it.code == WaitCause::CopyAhead && it.name.as_deref() == Some(node);
         self.copies.iter().any(|it| it.node != node && runs(it))
             && !(self.folders.is_empty() && self.waits_for.as_ref().is_some_and(is_ahead))

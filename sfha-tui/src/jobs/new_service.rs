@@ -12,7 +12,7 @@ use sfha_proto::{ErrorCode, Failure};
 use super::{CHANGE_TIMEOUT, SURVEY_TIMEOUT, Session, operation};
 use crate::text::escape::visible;
 use crate::text::problem::Problem;
-use crate::text::words::{Sentence, Tone, copies};
+use crate::text::words::{Sentence, Tone, copies, server};
 use crate::text::{format, t};
 
 const BYTES_PER_SECOND: u64 = 100_000_000;
@@ -40,7 +40,9 @@ pub async fn plan(session: &Session, params: &ServiceAddParams) -> Result<Vec<Se
         lines.extend(volume(&params.name, &session.status().await?.node, plan));
         lines.extend(plan.auto_grow.then(|| (Tone::Plain, t!("plan-volume-grows"))));
         lines.extend(copies::folder_users(&plan.users));
+        lines.push((Tone::Warn, t!("plan-backups")));
     }
+    lines.extend(server::shared_networks(&found.shared_networks));
     lines.extend(warnings(found, params));
     Ok(lines)
 }

@@ -73,9 +73,10 @@ pub async fn follow(
     ))
 }
 
-fn problem(operation: &OperationStatus, status: &ClusterStatus) -> Option<Problem> {
-    use OperationProblem::{BadSettings, CopyDown, NoAddress, NotStopped, SettingsMissing};
+pub fn problem(operation: &OperationStatus, status: &ClusterStatus) -> Option<Problem> {
+    use OperationProblem::{BadSettings, CopyDown, NoAddress, NotImported, NotStopped, SettingsMissing};
     let code = match operation.problem.as_ref()? {
+        NotImported => "volume-failed",
         _ if let Some(error) = &operation.error => return Some(error.clone().into()),
         BadSettings | CopyDown | SettingsMissing => "not-in-sync",
         NoAddress => "not-started",

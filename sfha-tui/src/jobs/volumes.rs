@@ -1,7 +1,10 @@
 //! Follows the volume of a service, and returns it to a snapshot.
 
+use std::time::Duration;
+
 use sfha_proto::message::method;
-use sfha_proto::replication::{CopyState, CopyStatus};
+use sfha_proto::operation::OperationStep;
+use sfha_proto::replication::CopyStatus;
 use sfha_proto::status::ServiceStatus;
 use sfha_proto::volume::SnapshotParams;
 use tokio::time::{Instant, sleep};
@@ -11,6 +14,9 @@ use super::{CHANGE_TIMEOUT, READ_TIMEOUT, Session, operation, start};
 use crate::text::problem::Problem;
 use crate::text::t;
 use crate::text::words::{self, Sentence, Tone};
+
+/// How long an import may show no progress. The cluster gives up one that keeps failing before that.
+const IMPORT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// As the status shows it, a kept snapshot has its path.
 pub fn snapshot_name(path: &str) -> String {
@@ -33,18 +39,24 @@ pub async fn restore(session: &Session, params: &SnapshotParams) -> Result<Vec<S
     Ok([(Tone::Plain, done)].into_iter().chain(line).collect())
 }
 
-pub async fn wait_imported(session: &Session, name: &str, node: &str) -> Result<(), Problem> {
+/// Waits for the first import of a service that was just added on this node. Fails if the cluster gives it up.
+pub async fn wait_imported(session: &Session, name: &str) -> Result<(), Problem> {
     let (mut shown, mut hopeful) = (0, Instant::now());
-    while hopeful.elapsed() < CHANGE_TIMEOUT {
-        match copies::find(session, name).await?.copies.iter().find(|it| it.node == node) {
-            Some(CopyStatus { percent: Some(percent), .. }) => {
-                hopeful = Instant::now();
-                if std::mem::replace(&mut shown, percent / 5) != percent / 5 {
-                    session.progress(Tone::Warn, t!("copy-progress", node = node, percent = (*percent)));
-                }
+    while hopeful.elapsed() < IMPORT_TIMEOUT {
+        let status = session.status().await?;
+        let operations = || status.operations.iter().filter(|it| it.name == name);
+        if let Some(problem) = operations().find_map(|it| operation::problem(it, &status)) {
+            return Err(problem);
+        }
+        let Some(import) = operations().find(|it| it.step == OperationStep::Import) else { break };
+        if let Some(percent) = import.percent {
+            hopeful = Instant::now();
+            if std::mem::replace(&mut shown, percent / 5) != percent / 5 {
+                session.progress(
+                    Tone::Warn,
+                    t!("copy-progress", node = status.node.as_str(), percent = percent),
+                );
             }
-            Some(CopyStatus { state: CopyState::Starting | CopyState::Unknown, .. }) => {}
-            _ => break,
         }
         sleep(STATUS_INTERVAL).await;
     }

@@ -146,7 +146,7 @@ fn go_in(cluster: &Cluster, (count, bytes): (u64, u64), note: &mut impl FnMut(us
     note(2, first_copy);
     long(
         primary,
-        "rm -r /srv/app.sfha-old-*; until sfha volume list --json | grep -q 'verified_at.: *[0-9]'; do sleep 2; done",
+        "find /var/lib/sfha-originals -type f -delete; until sfha volume list --json | grep -q 'verified_at.: *[0-9]'; do sleep 2; done",
     )?;
     let peak =
         primary.sh("awk '/VmHWM/ { print $2 }' /proc/$(systemctl show -P MainPID sfha-volume@app)/status")?;

@@ -204,7 +204,10 @@ fn a_restore_finishes_or_is_undone_after_a_power_cut_at_any_step() {
 fn files_follow_go_back_in_time_and_are_handed_back() {
     let cluster = replicated("volume");
     let [first, second, third] = [0, 1, 2].map(|node| cluster.node(node));
-    assert_eq!(second.sh("cat /srv/my*.sfha-old-*/origin /etc/app.conf").unwrap(), "node2\nnode1\n");
+    assert_eq!(
+        second.sh("cat /var/lib/sfha-originals/srv/my*/origin /etc/app.conf").unwrap(),
+        "node2\nnode1\n"
+    );
     in_folder(second, "! touch new");
     wait_in_sync(&cluster, ALL).unwrap();
     assert_eq!(
@@ -564,8 +567,10 @@ fn a_folder_is_added_later_and_a_lost_mount_or_another_owner_is_noticed() {
     first
         .sh("umount /srv/more; ! touch /srv/more/below && chattr -i /srv/more && touch /srv/more/below")
         .unwrap();
-    wait_until("the mount", MAX_WAIT, || first.sh("ls /srv/more/file /srv/more.sfha-old-*/below").is_ok())
-        .unwrap();
+    wait_until("the mount", MAX_WAIT, || {
+        first.sh("ls /srv/more/file /var/lib/sfha-originals/srv/more.sfha-old-*/below").is_ok()
+    })
+    .unwrap();
     first.sh("sed -i 's|, /srv/more||' /etc/sfha/config.yml; ! sfha reload --yes").unwrap();
 }
 
@@ -619,7 +624,10 @@ fn a_lost_new_folder_is_given_up_on_request_and_a_slow_or_lone_node_gets_its_fil
     second.exec_within(4 * MAX_WAIT, &["sh", "-c", accept]).unwrap().ok().unwrap();
     cluster.boot_after_power_cut(0).unwrap();
     wait_in_sync(&cluster, ALL).unwrap();
-    wait_until("both", MAX_WAIT, || first.sh("ls /srv/b/of-backup /srv/b.sfha-old-*/own").is_ok()).unwrap();
+    wait_until("both", MAX_WAIT, || {
+        first.sh("ls /srv/b/of-backup /var/lib/sfha-originals/srv/b.sfha-old-*/own").is_ok()
+    })
+    .unwrap();
 
     assert!(refusal(third, "sfhad hand-back").contains("systemctl stop sfha"));
     assert!(third.sh("sfha leave --yes 2>&1").unwrap().contains("hand-back"));

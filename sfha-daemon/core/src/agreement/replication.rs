@@ -139,18 +139,16 @@ impl Ledger {
             && lags
     }
 
-    /// Whether the service runs nowhere, and an editable copy is ahead of the copy on `node`. No replica follows while
-    /// the service is down, but its files can be edited or restored on its last primary.
+    /// Whether the service runs nowhere, and the copy on `node` is behind one that is editable, or that the holder waits
+    /// for. The files of such a service can be edited or restored on its last primary.
     #[must_use]
     pub fn may_lack_edits(&self, name: &str, node: NodeId) -> bool {
         let own = self.copy(name, node).and_then(CopyReport::number);
-        !self.is_active(name)
-            && self
-                .copies
-                .get(name)
-                .into_iter()
-                .flatten()
-                .any(|(_, it)| it.is_editable() && it.number() > own)
+        let awaited = self.holder(name).and_then(|holder| self.copy(name, holder)?.behind);
+        let has_more = |(other, it): (&NodeId, &CopyReport)| {
+            (it.is_editable() || (it.volume().is_some() && awaited == Some(*other))) && it.number() > own
+        };
+        !self.is_active(name) && self.copies.get(name).into_iter().flatten().any(has_more)
     }
 
     /// Whether `node` has a replica of a volume, and that replica has failed. The record of copies may still list it,

@@ -13,7 +13,9 @@ impl Tracker {
                 self.operation(EventKind::OperationBegun, operation, operation.snapshot.as_slice());
             }
             match &operation.problem {
-                _ if !operation.has_ended() || was.is_some_and(OperationStatus::has_ended) => {}
+                _ if !operation.has_ended() => {}
+                // An addition that is done still fails if its import does.
+                problem if was.is_some_and(|it| it.has_ended() && it.problem == *problem) => {}
                 None => self.operation(EventKind::OperationDone, operation, operation.snapshot.as_slice()),
                 Some(problem) => {
                     let words = [&[problem.to_string()], operation.nodes.as_slice()].concat();

@@ -4,7 +4,8 @@
 use std::time::Duration;
 
 use sfha_proto::operation::OperationProblem::{Cancelled, NoAddress, NoDependency};
-use sfha_proto::status::{ServiceState, VipState};
+use sfha_proto::replication::{CopyState, CopyStatus};
+use sfha_proto::status::{ServiceState, ServiceStatus, VipState};
 
 use super::{Facts, IDLE_TIMEOUT, Runner, STEP_TIMEOUT, Verdict};
 use crate::ids::NodeId;
@@ -42,7 +43,12 @@ impl Runner {
         let Command::AddService { service, .. } = &*task.command else { return next };
         let down = || facts.status.services.iter().filter(|it| it.state != ServiceState::Active);
         let needed = down().find(|it| service.with.contains(&it.name));
-        let starting = down().find(|it| it.name == *before && it.state != ServiceState::Failed);
+        let has_failed = |it: &ServiceStatus| {
+            let cannot_import =
+                |copy: &CopyStatus| copy.state == CopyState::Failed && it.is_in_sync(&copy.node);
+            it.state == ServiceState::Failed || it.copies.iter().any(cannot_import)
+        };
+        let starting = down().find(|it| it.name == *before && !has_failed(it));
         let failure = Verdict::Fail(NoDependency, Vec::new());
         match needed.or(starting) {
             _ if service.with.iter().any(|it| !facts.status.readiness().any(|known| known.name == it)) => {

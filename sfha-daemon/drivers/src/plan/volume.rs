@@ -12,6 +12,7 @@ pub mod layout;
 pub mod memory;
 pub mod primary;
 pub mod retention;
+pub mod rights;
 pub mod size;
 pub mod state;
 pub mod stream;

@@ -17,15 +17,16 @@ const QUERY_TIMEOUT: Duration = Duration::from_secs(20);
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// The fields of [`Container`], in their order.
-const FORMAT: &str = r#"[{{json .Id}}, {{json .Name}}, {{json .State.StartedAt}}, {{json .HostConfig.AutoRemove}}, {{json .Config.Labels}}, {{json .Mounts}}]"#;
+const FORMAT: &str = r#"[{{json .Id}}, {{json .Name}}, {{json .State.StartedAt}}, {{json .State.Pid}}, {{json .HostConfig.AutoRemove}}, {{json .Config.Labels}}, {{json .Mounts}}]"#;
 
 #[derive(Deserialize)]
 pub struct Container {
     pub id: String,
     name: String,
     pub started_at: jiff::Timestamp,
+    pub pid: u32,
     /// Docker deletes the container when it stops.
-    is_temporary: bool,
+    pub is_temporary: bool,
     labels: serde_json::Value,
     mounts: Option<Vec<Mount>>,
 }
@@ -51,7 +52,7 @@ impl Container {
 
     /// Whether the container has that folder, or a part of it, mounted in such a way that it would miss a
     /// new mount there.
-    fn mounts(&self, folder: &Path) -> bool {
+    pub fn mounts(&self, folder: &Path) -> bool {
         self.mounts.iter().flatten().any(|Mount { source, propagation }| {
             let follows_host = propagation.ends_with("slave") || propagation.ends_with("shared");
             source
@@ -77,20 +78,23 @@ fn run(arguments: &[&str], limit: Duration) -> Result<String> {
 
 /// The running containers that have to be stopped and started again when that folder is replaced.
 pub fn using(folder: &str) -> Result<Vec<Container>> {
-    let running =
+    Ok(running()?.into_iter().filter(|it| !it.is_temporary && it.mounts(folder.as_ref())).collect())
+}
+
+pub fn running() -> Result<Vec<Container>> {
+    let list =
         || if is_docker_running() { run(&["ps", "--quiet"], QUERY_TIMEOUT) } else { Ok(String::new()) };
-    let ids = running()?;
+    let ids = list()?;
     if ids.is_empty() {
         return Ok(Vec::new());
     }
     let described =
         match docker(&Vec::from_iter(["inspect", "--format", FORMAT].into_iter().chain(ids.lines()))) {
             // One of the containers was removed after they were listed.
-            Err(_) if running()? != ids => return using(folder),
+            Err(_) if list()? != ids => return running(),
             described => described?,
         };
-    let all: Vec<Container> = described.lines().map(serde_json::from_str).collect::<Result<_, _>>()?;
-    Ok(all.into_iter().filter(|it| !it.is_temporary && it.mounts(folder.as_ref())).collect())
+    Ok(described.lines().map(serde_json::from_str).collect::<Result<_, _>>()?)
 }
 
 /// Creates the Docker volume whose data is at `path`, if that is such a path. Otherwise Docker would create it at

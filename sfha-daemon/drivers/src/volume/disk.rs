@@ -14,7 +14,7 @@ use sfha_core::config::volume::FOLDER_UNIT;
 
 use super::reserve::{self, Space};
 use super::store::{Store, Writer};
-use super::{folders, open_files, stream};
+use super::{folders, open_files, running, stream};
 use crate::btrfs::{self, Access};
 use crate::plan::Reason;
 use crate::plan::volume::disk::{Disk, Extra, Step, Subvolume, Usage};
@@ -74,6 +74,7 @@ impl Writer<'_> {
             }
             Step::RestoreProject(generation) => self.restore_project(generation)?,
             Step::Mount(source) => {
+                self.correct_parents()?;
                 self.folders().iter().try_for_each(|it| self.attach(&self.locate(source), it))?
             }
             Step::Unmount => self.folders().iter().try_for_each(|it| folders::detach(top, it).map(drop))?,
@@ -172,9 +173,11 @@ impl Writer<'_> {
     }
 
     pub fn lead(&self, generation: u64) -> Result<()> {
+        let parents = self.parents_for_lead()?;
+        running::forget(&self.name);
         primary::lead(self, generation, |lineage| {
             lineage.owners = self.owners();
-            lineage.parents.extend(self.known_parents());
+            lineage.parents.extend(parents);
         })
     }
 

@@ -157,12 +157,34 @@ pub fn unshare_mounts() -> Result<()> {
     Ok(())
 }
 
+/// The mounts of one thread, which no other thread or program sees.
+struct PrivateMounts {
+    /// The device of the volume.
+    device: Option<String>,
+}
+
+impl PrivateMounts {
+    /// Unmounts all that is left of the volume. Below a bind mount, a mount appears at a second path, and Linux renames
+    /// no entry that is a mount point under any path. Afterwards, only a [`Direct`] still leads where it did.
+    fn drop_aliases(&self) -> Result<()> {
+        let own = |it: &Mount| Some(&it.device) == self.device.as_ref();
+        while let Some(alias) = mounts().into_iter().rfind(own) {
+            // If another mount hides the alias, that one goes first.
+            let mut paths = alias.point.ancestors().filter(|it| it.parent().is_some());
+            let is_dropped =
+                paths.any(|it| umount2(it, MntFlags::MNT_DETACH | MntFlags::UMOUNT_NOFOLLOW).is_ok());
+            ensure!(is_dropped, "cannot unmount {}", alias.point.display());
+        }
+        Ok(())
+    }
+}
+
 /// Runs `work` in a thread with private mounts. After an unmount that only this thread sees, `work` can rename a path
 /// that is still a mount point for everyone else.
-fn with_private_mounts(work: impl FnOnce() -> Result<()> + Send) -> Result<()> {
+fn with_private_mounts(top: &Path, work: impl FnOnce(&PrivateMounts) -> Result<()> + Send) -> Result<()> {
     let run = || {
         unshare_mounts()?;
-        work()
+        work(&PrivateMounts { device: mount_on(top).map(|it| it.device) })
     };
     thread::scope(|scope| scope.spawn(run).join()).map_err(|_| anyhow!(DriverProblem::Killed))?
 }
@@ -173,9 +195,10 @@ pub fn move_aside(top: &Path, folder: &str, kept: &Path, source: &Path) -> Resul
     let placeholder = placeholder(&name, source.is_dir())?;
     mount_over(source, &placeholder)?;
     unlock(folder);
-    let exchanged = with_private_mounts(|| {
+    let exchanged = with_private_mounts(top, |private| {
         detach(top, &name)?;
         unlock(&name);
+        private.drop_aliases()?;
         Ok(renameat_with(CWD, &*from, CWD, &*to, RenameFlags::EXCHANGE)?)
     });
     if exchanged.is_err() {
@@ -205,9 +228,10 @@ fn move_aside_in_steps(top: &Path, folder: &str, kept: &Path, source: &Path) -> 
         (Direct::entry(folder.as_ref())?, Direct::entry(kept)?, Direct::entry(spare.as_ref())?);
     let placeholder = placeholder(&spare, source.is_dir())?;
     mount_over(source, &placeholder)?;
-    with_private_mounts(|| {
+    with_private_mounts(top, |private| {
         detach(top, &spare)?;
         unlock(&spare);
+        private.drop_aliases()?;
         // A file keeps its name until the rename replaces it. The name of a folder is free for a moment.
         let moved =
             if source.is_dir() { fs::rename(&*entry, &*aside) } else { fs::hard_link(&*entry, &*aside) };
@@ -252,7 +276,7 @@ pub fn put_in_place(top: &Path, files: &Path, folder: &str) -> Result<()> {
     if mount_on(folder.as_ref()).is_none() && is_same_file(files, &entry) {
         return Ok(fs::remove_file(files)?);
     }
-    let replace = || {
+    let make_way = || {
         detach(top, folder)?;
         unlock(folder);
         if content(folder)? == Content::Files {
@@ -260,16 +284,18 @@ pub fn put_in_place(top: &Path, files: &Path, folder: &str) -> Result<()> {
             system::move_to(&entry, &Direct::entry(&kept)?)?;
             eprintln!("{folder} is kept as {}", kept.display());
         }
-        system::rename(files, &entry)
+        anyhow::Ok(())
     };
     // Only this thread sees the unlocked placeholder. For all others, the rename itself removes the read-only mount.
-    let unseen = || {
+    let unseen = |private: &PrivateMounts| {
         detach(top, folder)?;
         ensure!(content(folder)? != Content::Files, "the mount would move aside with these files");
-        replace()
+        make_way()?;
+        private.drop_aliases()?;
+        system::rename(files, &entry)
     };
-    match with_private_mounts(unseen) {
-        Err(_) if files.try_exists()? => replace(),
+    match with_private_mounts(top, unseen) {
+        Err(_) if files.try_exists()? => make_way().and_then(|()| system::rename(files, &entry)),
         outcome => outcome,
     }
 }

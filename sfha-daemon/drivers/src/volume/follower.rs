@@ -1,6 +1,6 @@
 //! A copy's side of a stream of snapshots.
 
-use std::net::{IpAddr, Shutdown};
+use std::net::Shutdown;
 use std::os::unix::net::UnixStream;
 use std::sync::{Arc, Condvar, Mutex};
 use std::thread::{self, JoinHandle};
@@ -11,7 +11,7 @@ use sfha_core::driver::Answer;
 use sfha_proto::replication::DriverProblem::{self, NotConnected};
 
 use super::link::Link;
-use super::protocol::Request;
+use super::protocol::{Request, Source};
 use super::receive::receive;
 use super::report::problem;
 use super::store::{Store, lock};
@@ -36,13 +36,6 @@ const PLAIN_TIME: Duration = Duration::from_secs(60);
 
 /// After so many streams in a row that btrfs has rejected, it takes a full copy.
 const MAX_FAILURES: u32 = 3;
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Source {
-    pub me: IpAddr,
-    pub primary: IpAddr,
-    pub generation: u64,
-}
 
 impl Source {
     fn connect(self, store: &Store) -> Result<Link> {

@@ -12,13 +12,14 @@ use super::image::Image;
 use super::mirror::{Fingerprint, Meter, Mirror};
 use super::originals::WRITE_TIMEOUT;
 use super::precopy::{self, Mirrors, Purpose, Route};
+use super::report::problem;
 use super::reserve::Space;
 use super::sources::{self, Origins};
 use super::store::{IMPORT, Store, Writer};
-use super::{folders, room, survey, tree};
+use super::{folders, room, running, survey, tree};
 use crate::plan::Reason;
 use crate::plan::volume::disk::Subvolume;
-use crate::plan::volume::folder::{first_unrestored, may_import};
+use crate::plan::volume::folder::{first_unrestored, may_import, may_stay_plain};
 use crate::plan::volume::memory::Settings;
 use crate::plan::volume::size::BYTES_PER_ENTRY;
 use crate::plan::volume::state::{Live, Original};
@@ -79,7 +80,8 @@ pub fn precopy_first(
     precopy::catch_up(&routes, mirrors, meter)?;
     // Fail here, so that the application is not stopped for an import that cannot succeed.
     check_origins(&volume.folders, origins, &settings.unit)?;
-    volume.folders.iter().try_for_each(|it| survey::check_replaceable(it, &settings.unit).map(drop))
+    volume.folders.iter().try_for_each(|it| survey::check_replaceable(it, &settings.unit).map(drop))?;
+    running::note(name, &settings.unit)
 }
 
 impl Store {
@@ -155,6 +157,22 @@ impl Writer<'_> {
             self.finish(origins, mirrors)
         });
         imported.and(primary::seal(self)).and(self.tidy_import()).inspect(|()| sources::forget(&self.name))
+    }
+
+    /// As [`Self::import`]. If folders that were added cannot be imported, the application may start without that.
+    pub fn import_or_postpone(&self, origins: &Origins, meter: &Meter) -> Result<()> {
+        let was_primary = self.state().live != Live::Unused;
+        let Err(error) = self.import(origins, meter) else { return Ok(()) };
+        self.tidy_import()?;
+        let left = self.lacking_folders();
+        let may_stay =
+            |it: &String| folders::content(it).is_ok_and(|found| may_stay_plain(it, found, was_primary));
+        if left.is_empty() || !left.iter().all(may_stay) {
+            return Err(error);
+        }
+        eprintln!("the import is left for the next start: {error:#}");
+        self.memory().unimported = left.into_iter().map(|it| (it, problem(&error))).collect();
+        Ok(())
     }
 
     /// Makes a first copy of the folders, the draft, unless a precopy has done so. Programs other than the application

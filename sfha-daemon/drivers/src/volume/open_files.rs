@@ -30,6 +30,15 @@ impl Handle {
         (kind.is_dir() || kind.is_file()).then_some(Self { pid, link, target, is_folder: kind.is_dir() })
     }
 
+    /// The root folder of a process.
+    pub fn root_of(pid: u32) -> Option<Self> {
+        Self::at(pid, format!("/proc/{pid}/root").into())
+    }
+
+    pub fn is_mount(&self) -> bool {
+        self.link.starts_with(format!("/proc/{}/root", self.pid))
+    }
+
     pub fn is_open(&self) -> bool {
         Self::at(self.pid, self.link.clone()).as_ref() == Some(self)
     }
@@ -91,10 +100,9 @@ fn all_handles(root: &Path) -> Vec<Handle> {
 pub fn writers_in(subvolume: &Path) -> Result<Vec<Handle>> {
     let device = fs::metadata(subvolume)?.dev();
     // A file that is only mounted is not open yet, so it does not count.
-    let is_mount = |it: &Handle| it.link.starts_with(format!("/proc/{}/root", it.pid));
     Ok(all_handles(subvolume)
         .into_iter()
-        .filter(|it| !it.is_folder && it.target.0 == device && !is_mount(it))
+        .filter(|it| !it.is_folder && it.target.0 == device && !it.is_mount())
         .collect())
 }
 

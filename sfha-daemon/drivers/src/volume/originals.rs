@@ -1,4 +1,5 @@
-//! What a node had at a path before the volume took its place. It is kept as `*.sfha-old-DATE`, and gets no more writes:
+//! What a node had at a path before the volume took its place. It is kept as `*.sfha-old-DATE` on the
+//! [shelf](super::shelf), and gets no more writes:
 //!
 //! | who else uses the folder | what happens |
 //! |---|---|
@@ -9,6 +10,7 @@
 //!
 //! Each step is in the volume's state before it is taken, so that it is finished or undone after a crash.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 use std::time::Duration;
@@ -18,13 +20,15 @@ use anyhow::Result;
 use super::containers::Container;
 use super::direct::Direct;
 use super::store::{Store, Writer};
-use super::{containers, folders, open_files, parents, survey, tree};
+use super::{containers, folders, open_files, parents, shelf, survey, tree};
 use crate::plan::volume::folder::{Content, Recovery, Replacement, must_be_left};
-use crate::plan::volume::state::{Handle, Original};
+use crate::plan::volume::state::{Handle, Original, OutdatedContainer};
 use crate::system;
 
 /// How long sfha waits for a write that is under way.
 pub const WRITE_TIMEOUT: Duration = Duration::from_secs(60);
+
+const MAX_NAMED: usize = 10;
 
 impl Original {
     fn is_in_use(&self) -> bool {
@@ -60,8 +64,11 @@ impl Original {
 }
 
 impl Writer<'_> {
-    /// Mounts a folder from a subvolume, unless the subvolume lacks that folder.
+    /// Mounts a folder from a subvolume, unless the subvolume lacks that folder, or this replica has to hide it.
     pub fn attach(&self, subvolume: &Path, folder: &str) -> Result<()> {
+        if self.open_parent(folder).is_some() {
+            return folders::detach(self.top(), folder).map(drop);
+        }
         let source = folders::inside(subvolume, folder);
         if !source.exists() || folders::is_attached(subvolume, folder) || self.is_released(folder) {
             return Ok(());
@@ -76,6 +83,7 @@ impl Writer<'_> {
                     tree::set_all_locked(&original.kept, true);
                     self.or_put_back(&original, original.wait_for_open_files())?;
                 }
+                self.memory().remounted.insert(folder.to_owned(), jiff::Timestamp::now());
                 return Ok(());
             }
             Content::Absent => {
@@ -100,6 +108,8 @@ impl Writer<'_> {
             Original { folder: folder.to_owned(), kept: system::aside(folder.as_ref()), handles: Vec::new() };
         self.save(|state| state.originals.push(original.clone()))?;
         folders::move_aside(self.top(), folder, &original.kept, source)?;
+        // Once it is locked, it cannot be renamed.
+        original.kept = shelf::try_move(&original.kept);
         eprintln!("{folder} is kept as {}", original.kept.display());
         original.handles = self.or_put_back(&original, original.wait_until_lockable(limit))?;
         self.save(|state| {
@@ -127,13 +137,27 @@ impl Writer<'_> {
     fn put_back(&self, original: &Original) -> Result<()> {
         original.unlock()?;
         folders::put_in_place(self.top(), &Direct::entry(&original.kept)?, &original.folder)?;
+        shelf::tidy(&original.kept);
         eprintln!("{} is back in its place", original.folder);
-        self.save(|state| state.originals.retain(|it| it != original))
+        self.forget(original)
+    }
+
+    fn forget(&self, original: &Original) -> Result<()> {
+        let place = shelf::place_of(&original.kept);
+        self.save(|state| state.originals.retain(|it| shelf::place_of(&it.kept) != place))
+    }
+
+    /// Puts the originals on the shelf that stand beside their folders, and with which nothing else is left to do.
+    pub fn shelve_originals(&self) {
+        let (busy, folders) = (self.state().originals, self.settings().volume.folders);
+        let all = folders.iter().filter(|it| self.has_folder(it)).flat_map(|it| shelf::beside(it));
+        all.filter(|kept| busy.iter().all(|it| it.kept != *kept)).for_each(|kept| shelf::put(&kept));
     }
 
     /// Puts back the originals of an import that has not reached the volume.
     pub fn put_back_originals(&self) -> Result<()> {
-        for original in &self.state().originals {
+        for original in self.state().originals {
+            let original = &Original { kept: shelf::locate(&original.kept), ..original };
             folders::remove_placeholder(self.top(), &folders::spare_name(&original.folder))?;
             let aside = original.kept.to_string_lossy();
             let found = Replacement {
@@ -148,7 +172,7 @@ impl Writer<'_> {
                 Recovery::PutBack => self.put_back(original)?,
                 Recovery::Forget => {}
             }
-            self.save(|state| state.originals.retain(|it| it != original))?;
+            self.forget(original)?;
         }
         Ok(())
     }
@@ -163,7 +187,10 @@ impl Store {
             original.unlock()?;
             // This only removes an original that is empty.
             let _ = Direct::entry(&original.kept).map(|it| fs::remove_dir(&*it));
-            self.writer().save(|state| state.originals.retain(|it| it != original))?;
+            shelf::tidy(&original.kept);
+            let writer = self.writer();
+            writer.forget(original)?;
+            writer.shelve_originals();
         }
         Ok(())
     }
@@ -194,14 +221,40 @@ impl Store {
     pub fn restart_outdated_containers(&self) -> Result<()> {
         let remounted = std::mem::take(&mut self.memory().remounted);
         for (folder, at) in remounted {
-            for container in containers::using(&folder)? {
-                if container.started_at < at && !container.is_of(&self.settings().unit) {
+            let is_outdated = |it: &Container| {
+                it.mounts(folder.as_ref()) && it.started_at < at && !it.is_of(&self.settings().unit)
+            };
+            for container in containers::running()?.into_iter().filter(is_outdated) {
+                if !container.is_temporary {
                     eprintln!("restarting the container {}, which uses {folder}", container.name());
                     containers::docker(&["restart", &container.id])?;
+                } else if let Some(root) = Handle::root_of(container.pid) {
+                    let outdated =
+                        OutdatedContainer { name: container.name().to_owned(), id: container.id, root };
+                    self.writer().save(|state| {
+                        state.outdated_containers.retain(|it| it.root.is_open() && *it != outdated);
+                        state.outdated_containers.push(outdated);
+                    })?;
                 }
             }
         }
         Ok(())
+    }
+
+    /// Names the containers and programs that sfha cannot restart, and that go on with files that the volume has
+    /// replaced. A shell in an original only counts if it keeps that original from the shelf.
+    pub fn users_of_old_files(&self) -> Vec<String> {
+        let state = self.state();
+        let containers = state.outdated_containers.iter().filter(|it| it.root.is_open());
+        let ids = Vec::from_iter(containers.clone().map(|it| it.id.clone()));
+        let handles = state.originals.iter().flat_map(|original| {
+            original.handles.iter().filter(|it| it.is_mount() || !shelf::has(&original.kept))
+        });
+        let programs = handles.filter(|it| it.is_open() && !it.is_of(&ids)).map(Handle::program);
+        BTreeSet::from_iter(containers.map(|it| it.name.clone()).chain(programs))
+            .into_iter()
+            .take(MAX_NAMED)
+            .collect()
     }
 
     pub fn start_containers(&self) -> Result<()> {

@@ -2,29 +2,37 @@
 
 use std::collections::BTreeSet;
 use std::fs::{self, Permissions};
-use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, fchown};
+use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, fchown, lchown};
 use std::path::{Path, PathBuf};
 
-use anyhow::{Result, ensure};
+use anyhow::{Result, anyhow, ensure};
+use nix::unistd::{Group, User};
 use rustix::fs::{XattrFlags, fgetxattr, fsetxattr};
-use sfha_proto::replication::DriverProblem::BadFolder;
+use sfha_proto::replication::DriverProblem::{BadFolder, OpenParent};
 
 use super::direct::Direct;
 use super::folders;
-use super::store::Store;
-use crate::plan::volume::state::{Parents, Rights};
+use super::store::{Store, Writer};
+use crate::plan::volume::primary;
+use crate::plan::volume::rights::{changed_parents, open_parent};
+use crate::plan::volume::state::{Live, Parents, Rights};
 
 const ACL: &str = "system.posix_acl_access";
 
 /// The rights of a new parent folder if the primary has not named any.
-const DEFAULT: Rights = Rights { user: 0, group: 0, mode: 0o755, acl: Vec::new() };
+const DEFAULT: Rights = Rights { user: 0, group: 0, mode: 0o755, acl: Vec::new(), names: [None, None] };
 
 impl Rights {
     fn of(folder: &Direct) -> Result<Self> {
         let (found, mut acl) = (folder.file.metadata()?, vec![0; 4096]);
         let length = fgetxattr(&folder.file, ACL, &mut acl[..]).unwrap_or(0);
         acl.truncate(length);
-        Ok(Self { user: found.uid(), group: found.gid(), mode: found.mode() & 0o7777, acl })
+        let (user, group, root) = (found.uid(), found.gid(), || Some("root".to_owned()));
+        let names = [
+            if user == 0 { root() } else { User::from_uid(user.into()).ok().flatten().map(|it| it.name) },
+            if group == 0 { root() } else { Group::from_gid(group.into()).ok().flatten().map(|it| it.name) },
+        ];
+        Ok(Self { user, group, mode: found.mode() & 0o7777, acl, names })
     }
 
     fn give(&self, folder: &Direct) -> Result<()> {
@@ -35,10 +43,11 @@ impl Rights {
         }
         Ok(())
     }
+}
 
-    fn admit_all(&self) -> bool {
-        self.mode & 0o001 != 0
-    }
+/// The rights of those `paths` that exist.
+pub fn rights_of<'a>(paths: impl Iterator<Item = &'a Path>) -> Parents {
+    paths.filter_map(|path| Some((path.to_owned(), Rights::of(&Direct::open(path).ok()?).ok()?))).collect()
 }
 
 /// Creates the missing parents of a folder as the primary has them.
@@ -64,11 +73,15 @@ impl Store {
     }
 
     /// Whether sfha has created this parent without knowing its rights. Such a parent has the default rights, is
-    /// younger than the volume, and only leads to mounts.
+    /// younger than the volume, and only leads to mounts and replicated folders.
     fn is_guessed(&self, path: &Path, folder: &Direct, rights: &Rights) -> bool {
         let birth = |path: &Path| fs::metadata(path).and_then(|it| it.created()).ok();
-        let is_needed = |it: fs::DirEntry| folders::leads_to_mount(&path.join(it.file_name()));
-        *rights == DEFAULT
+        let own = self.settings().volume.folders;
+        let is_needed = |it: fs::DirEntry| {
+            let entry = path.join(it.file_name());
+            folders::leads_to_mount(&entry) || own.iter().any(|it| Path::new(it).starts_with(&entry))
+        };
+        (Rights { names: DEFAULT.names, ..rights.clone() }) == DEFAULT
             && birth(&self.image.file).is_some_and(|volume| birth(folder) > Some(volume))
             && fs::read_dir(&**folder).is_ok_and(|all| all.flatten().all(is_needed))
     }
@@ -83,7 +96,9 @@ impl Store {
     pub fn correct_parents(&self) -> Result<()> {
         let wanted = self.state().lineage.parents;
         for (path, folder, rights) in self.parents() {
-            if let Some(wanted) = wanted.get(&path).filter(|it| **it != rights)
+            if let Some(wanted) = wanted
+                .get(&path)
+                .filter(|it| Rights { names: rights.names.clone(), ..(*it).clone() } != rights)
                 && self.is_guessed(&path, &folder, &rights)
             {
                 wanted.give(&folder)?;
@@ -92,12 +107,61 @@ impl Store {
         Ok(())
     }
 
-    /// The parents that every user can enter here, but not on the primary.
-    pub fn open_parents(&self) -> Vec<String> {
-        let wanted = self.state().lineage.parents;
-        let open = self
-            .parents()
-            .filter(|(path, _, own)| own.admit_all() && wanted.get(path).is_some_and(|it| !it.admit_all()));
-        open.map(|(path, ..)| path.display().to_string()).collect()
+    /// On a replica, the parent that would make the copy of `folder` easier to read than its original.
+    pub fn open_parent(&self, folder: &str) -> Option<String> {
+        let state = Some(self.state()).filter(|it| it.live == Live::Unused)?;
+        let itself =
+            Direct::open(&folders::inside(&self.current()?, folder)).and_then(|it| Rights::of(&it)).ok();
+        let own = rights_of(Path::new(folder).ancestors().skip(1));
+        open_parent(folder.as_ref(), itself.as_ref(), &state.lineage.parents, &own)
+    }
+
+    /// The folders that this replica does not show, because of an open parent.
+    pub fn hidden_folders(&self) -> Vec<String> {
+        self.settings().volume.folders.into_iter().filter(|it| self.open_parent(it).is_some()).collect()
+    }
+
+    /// Fails if this replica hides a folder. It can then not take over.
+    pub fn check_parents(&self) -> Result<()> {
+        let open = self.settings().volume.folders.iter().find_map(|it| self.open_parent(it));
+        open.map_or(Ok(()), |it| Err(anyhow!(OpenParent.about(&it))))
+    }
+
+    /// If the folder is hidden, closes its plain copy at `files` to all users but root.
+    pub fn close_if_hidden(&self, folder: &str, files: &Path) -> Result<()> {
+        if let Some(parent) = self.open_parent(folder) {
+            let found = files.symlink_metadata()?;
+            eprintln!(
+                "{folder} had the owner {} and the mode {:o}; only root gets it, because of {parent}",
+                found.uid(),
+                found.mode() & 0o7777
+            );
+            lchown(files, Some(0), None)?;
+            fs::set_permissions(files, Permissions::from_mode(found.mode() & 0o700))?;
+        }
+        Ok(())
+    }
+}
+
+impl Writer<'_> {
+    /// Called before this copy leads. Returns the rights that are to become those of the original.
+    pub fn parents_for_lead(&self) -> Result<Parents> {
+        self.correct_parents()?;
+        self.check_parents()?;
+        let (own, state) = (self.known_parents(), self.state());
+        if state.live == Live::Unused && state.own_parents != own {
+            self.save(|state| state.own_parents.clone_from(&own))?;
+        }
+        Ok(changed_parents(&state.lineage.parents, &self.state().own_parents, own))
+    }
+
+    /// Passes on what an operator has changed on this primary.
+    pub fn note_own_parents(&self) -> Result<()> {
+        let (own, state) = (self.known_parents(), self.state());
+        primary::note_parents(
+            self,
+            changed_parents(&state.lineage.parents, &state.own_parents, own.clone()),
+        )?;
+        if state.own_parents == own { Ok(()) } else { self.save(|state| state.own_parents = own) }
     }
 }

@@ -12,6 +12,7 @@ use sfha_proto::volume::FolderUsers;
 use crate::plan::volume::folder::Content;
 use crate::plan::volume::memory::Settings;
 use crate::plan::volume::size::BYTES_PER_ENTRY;
+use crate::plan::volume::state::Parents;
 
 /// The daemon's socket. After a [`Destination`], it leads to the unit of that node.
 pub const RELAY: &str = "/run/sfha/volumes.sock";
@@ -26,6 +27,14 @@ pub fn socket(name: &str) -> PathBuf {
 pub struct Destination {
     pub address: IpAddr,
     pub name: String,
+}
+
+/// From which primary the copy on the node `me` receives.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Source {
+    pub me: IpAddr,
+    pub primary: IpAddr,
+    pub generation: u64,
 }
 
 /// The reply is an [`Answer`](sfha_core::driver::Answer), unless stated.
@@ -106,6 +115,8 @@ pub enum Order {
         /// The record names this node as the primary.
         #[serde(default)]
         is_primary: bool,
+        /// The service runs nowhere. From now on, this copy receives what is edited on that last primary.
+        edits: Option<Source>,
     },
     Lead {
         generation: u64,
@@ -154,6 +165,8 @@ pub struct Survey {
     /// What is at the path of each folder. An older node leaves this empty.
     pub contents: Vec<Content>,
     pub users: Vec<FolderUsers>,
+    /// The rights of the folders and of their parents, as far as they exist.
+    pub rights: Parents,
     /// The node has a volume of that name.
     pub has_image: bool,
     /// The largest volume that fits.

@@ -17,7 +17,7 @@ use super::originals::WRITE_TIMEOUT;
 use super::precopy::{self, Mirrors, Purpose, Route};
 use super::reserve::{Space, is_full};
 use super::store::{Store, Writer, lock};
-use super::{folders, image, inventory, open_files, parents, sources, spool, survey, tree};
+use super::{folders, image, inventory, open_files, parents, running, shelf, sources, spool, survey, tree};
 use crate::discard;
 use crate::plan::Reason;
 use crate::plan::volume::folder::{Content, is_released};
@@ -160,6 +160,7 @@ impl Store {
     pub fn release(&self, meter: &Meter) -> Result<impl Sized + use<'_>> {
         self.writer().copy_out(meter)?;
         self.start_containers()?;
+        running::start_again(&self.name)?;
         self.unlock_originals(|_| true)?;
         // Keep the mount open until after the reply. When it is closed, the kernel takes seconds to drop its
         // cache of many files.
@@ -174,6 +175,12 @@ impl Store {
         let is_empty = self.state().newest().is_none() && self.kept().is_empty();
         system::sync_disk(self.top())?;
         self.image.trim();
+        self.settings()
+            .volume
+            .folders
+            .iter()
+            .flat_map(|it| shelf::beside(it))
+            .try_for_each(|it| shelf::uncover(&it))?;
         self.image.unmount(&self.settings().volume.folders)?;
         fs::remove_dir(self.top())?;
         sources::forget(&self.name);
@@ -230,15 +237,18 @@ impl Writer<'_> {
         let (staged, routes) = self.stage(left)?;
         for Route { folder, from, to } in routes {
             mirrors
-                .entry(folder)
+                .entry(folder.clone())
                 .or_default()
                 .finish(&from, &to, meter)
                 .map_err(|error| on_host(error, left))?;
+            self.close_if_hidden(&folder, &to)?;
         }
         staged.iter().try_for_each(|it| system::sync_disk(it))?;
         for ((folder, source), staged) in left.iter().zip(staged) {
             // After a boot, nothing covers the placeholder yet.
-            if folders::content(folder)? == Content::Volume && folders::mount_on(folder.as_ref()).is_none() {
+            let is_bare =
+                folders::content(folder)? == Content::Volume && folders::mount_on(folder.as_ref()).is_none();
+            if is_bare && self.open_parent(folder).is_none() {
                 folders::mount_over(source, &Direct::open(folder.as_ref())?)?;
             }
             // A failure is only logged: a container that keeps running can only read the old files.

@@ -47,6 +47,7 @@ pub fn position(store: &Store, is_restarting: bool) -> Result<Position> {
     };
     let (newest, space) = (state.newest().context(DriverProblem::Incomplete)?, Space::of(store.top())?);
     primary::check_promotable(&state, is_restarting, &store.lacking_folders())?;
+    store.check_parents()?;
     let wear = store.memory().activity.wear();
     let outdated_layout = layout::is_outdated(store.top(), space.size)?;
     let lacking = outdated_layout.then(|| image::lacking(&store.image.file, image::length_for(space.size)));
@@ -93,7 +94,7 @@ fn warnings(store: &Store, state: &State, space: &Space) -> Vec<CopyWarning> {
             (space.percent() >= WARNING_PERCENT).then(|| (space.percent() / 10 * 10).min(90).to_string()),
         ),
         (Code::VolumeFails, trouble.map(String::from)),
-        (Code::OpenParents, Some(store.open_parents().join(", ")).filter(|it| !it.is_empty())),
+        (Code::OldFiles, Some(store.users_of_old_files().join(", ")).filter(|it| !it.is_empty())),
         (Code::LowSpace, store.image.may_lack_room().then(|| HOME.to_owned())),
         (Code::Differs, state.damaged.clone()),
         (Code::Subvolumes, btrfs::has_subvolumes(&store.live()).then(|| store.live().display().to_string())),

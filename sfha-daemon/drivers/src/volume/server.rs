@@ -14,16 +14,16 @@ use sfha_proto::replication::DriverProblem::{
 };
 use sfha_proto::volume::Release;
 
-use super::follower::{self, Follower, Rebuilt, Source};
+use super::follower::{self, Follower, Rebuilt};
 use super::image::{self, Image};
 use super::link::Link;
 use super::mirror::Meter;
 use super::precopy::{Precopy, Purpose};
-use super::protocol::{Order, Precopied, Request, socket};
+use super::protocol::{Order, Precopied, Request, Source, socket};
 use super::report::{position, problem};
 use super::sources::{self, Origins};
 use super::store::{Store, lock};
-use super::{digest, feed, folders, import, inventory, room, survey, upkeep};
+use super::{digest, feed, folders, import, inventory, room, running, survey, upkeep};
 use crate::plan::volume::memory::Settings;
 use crate::plan::volume::state::Live;
 use crate::plan::volume::{cleanup, primary};
@@ -162,6 +162,7 @@ impl Server {
                 self.precopy.give_up();
                 if !Image::of(&self.name).file.exists() {
                     sources::forget(&self.name);
+                    running::forget(&self.name);
                 }
                 let tidied = self.tidy_precopy().map(|()| Answer::Done);
                 if tidied.is_ok() && store().is_err() && is_alone() {
@@ -245,7 +246,7 @@ impl Server {
             return Ok(());
         }
         ensure!(
-            !matches!(order, Order::Confirm | Order::Position { is_primary: true, is_idle: false }),
+            !matches!(order, Order::Confirm | Order::Position { is_primary: true, is_idle: false, .. }),
             DiskError
         );
         eprintln!("the volume is read-only after an error of its disk, and is mounted again");
@@ -295,6 +296,16 @@ impl Server {
         Ok(open.clone())
     }
 
+    /// Has this copy receive from `source`, unless it does already, and asks its follower.
+    fn follow<T>(&self, store: &Arc<Store>, source: Source, ask: fn(&mut Follower) -> T) -> Result<T> {
+        let mut follower = lock(&self.follower);
+        follower.take_if(|it| it.source != source);
+        if follower.is_none() {
+            primary::seal(&store.writer())?;
+        }
+        Ok(ask(follower.get_or_insert_with(|| Follower::start(Arc::clone(store), source))))
+    }
+
     fn carry_out(&self, order: Order, settings: Settings, link: &Link) -> Result<Answer> {
         self.check_disk()?;
         self.check_mount(&order, &settings, link)?;
@@ -307,6 +318,7 @@ impl Server {
         let store = match (self.open(&order, settings)?, &order) {
             (None, Order::Seal { .. }) => return Ok(Answer::Done),
             (None, Order::Release) => {
+                running::start_again(&self.name)?;
                 sources::forget(&self.name);
                 self.end(link, &Answer::Done)
             }
@@ -319,7 +331,10 @@ impl Server {
             follower
         };
         match order {
-            Order::Position { is_idle, is_primary } => {
+            Order::Position { is_idle, is_primary, edits } => {
+                if let Some(source) = edits.filter(|_| !is_open) {
+                    self.follow(&store, source, |_| ())?;
+                }
                 match store.state().live {
                     Live::Sealed | Live::Editable if is_idle => {
                         let _role = unfollowed();
@@ -333,6 +348,7 @@ impl Server {
             Order::Confirm => return confirm(&store),
             Order::StartChosen => {
                 store.check_restored()?;
+                running::forget(&self.name);
                 sources::forget(&self.name);
                 return self.carry_out(
                     Order::Start { import: Some([].into()), is_primary: Some(true) },
@@ -341,6 +357,10 @@ impl Server {
                 );
             }
             Order::Start { import, is_primary } => {
+                if import.is_none() {
+                    running::forget(&self.name);
+                }
+                store.memory().unimported.clear();
                 primary::seal(&store.writer())?;
                 let state = store.state();
                 // `sfhad hand-back` was interrupted and the service still exists, so its folders have to
@@ -351,7 +371,7 @@ impl Server {
                 if import.is_some() || primary::may_add_folders(&state, is_primary) {
                     let _role = unfollowed();
                     with_progress(&progress, |meter| {
-                        store.writer().import(&import.unwrap_or_default(), meter)
+                        store.writer().import_or_postpone(&import.unwrap_or_default(), meter)
                     })?;
                 }
                 cleanup::mount_folders(&store.writer())?;
@@ -369,12 +389,7 @@ impl Server {
             }
             Order::Seal { .. } => {}
             Order::Follow { me, primary, generation } => {
-                let (source, mut follower) = (Source { me, primary, generation }, lock(&self.follower));
-                follower.take_if(|it| it.source != source);
-                if follower.is_none() {
-                    primary::seal(&store.writer())?;
-                }
-                return Ok(follower.get_or_insert_with(|| Follower::start(store, source)).poll());
+                return self.follow(&store, Source { me, primary, generation }, Follower::poll);
             }
             Order::Rebuild { me, primary, generation, replace } => {
                 let _role = unfollowed();
@@ -409,6 +424,9 @@ fn confirm(store: &Arc<Store>) -> Result<Answer> {
     store.memory().active_since.get_or_insert_with(Instant::now);
     if new.is_empty() {
         return Ok(Answer::Done);
+    }
+    if let Some(problem) = store.memory().unimported.values().next() {
+        return Ok(Answer::Warning(problem.clone()));
     }
     let own = Arc::clone(store);
     Ok(

@@ -18,13 +18,22 @@ fn file(name: &str) -> PathBuf {
     format!("/var/lib/sfha/import-{name}.json").into()
 }
 
+fn noted(name: &str) -> Result<Origins> {
+    match system::read_bytes(&file(name))?.as_slice() {
+        [] => Ok(Origins::new()),
+        noted => serde_json::from_slice(noted).with_context(|| file(name).display().to_string()),
+    }
+}
+
+/// Whether all the sources that were noted still exist.
+pub fn are_present(name: &str) -> bool {
+    noted(name).is_ok_and(|all| all.values().all(|it| fs::exists(it).unwrap_or(false)))
+}
+
 /// Notes the sources of the `folders`, and returns the `current` origins together with those that were noted earlier.
 /// Fails if a source has gone.
 pub fn recall(name: &str, folders: &[String], current: &Origins) -> Result<Origins> {
-    let seen: Origins = match system::read_bytes(&file(name))?.as_slice() {
-        [] => Origins::new(),
-        noted => serde_json::from_slice(noted).with_context(|| file(name).display().to_string())?,
-    };
+    let seen = noted(name)?;
     let mut sources = Origins::new();
     for folder in folders {
         let [origin, seen] = [current, &seen].map(|it| it.get(folder).map(String::as_str));

@@ -2,6 +2,7 @@
 //! changes nothing.
 
 use std::collections::BTreeSet;
+use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
@@ -11,7 +12,7 @@ use sfha_proto::volume::FolderUsers;
 use super::image::{self, Image};
 use super::protocol::{Survey, Unfit};
 use super::report::problem;
-use super::{containers, folders, inventory, mirror, open_files, tree};
+use super::{containers, folders, inventory, mirror, open_files, parents, tree};
 use crate::plan::volume::folder::{Content, must_be_left};
 use crate::plan::volume::state::Handle;
 
@@ -37,6 +38,7 @@ pub fn survey(name: &str, paths: &[String], unit: Option<&str>) -> Result<Survey
             survey.files += files;
             survey.compares |= content == Content::Files && !mirror::has_reliable_times(path.as_ref());
             survey.contents.push(content);
+            survey.rights.extend(parents::rights_of(Path::new(path).ancestors()));
             survey.absent.extend((content == Content::Absent).then(|| path.clone()));
             survey.users.extend(unit.map(|unit| check_replaceable(path, unit)).transpose()?);
             Ok(())

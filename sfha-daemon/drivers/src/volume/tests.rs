@@ -102,7 +102,101 @@ fn no_user_reaches_files_that_their_parent_has_hidden() {
     assert_eq!(rights(), "33 750");
     on_another_node("mkdir -m 755 /srv/alice /srv/alice/own");
     store.correct_parents().unwrap();
-    assert_eq!((rights().as_str(), store.open_parents()), ("0 755", vec!["/srv/alice".into()]));
+    assert_eq!(rights(), "0 755");
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_folder_below_a_bind_mount_is_imported_put_back_and_released() {
+    for (mounts, alias) in [
+        ("mount --bind /srv/pool /srv/data", "/srv/pool/a"),
+        ("mount --bind /srv/data /srv/pool", "/srv/pool/a"),
+        ("mount --bind /srv/data /srv/data", "/srv/data/a"),
+        ("mkdir /srv/data/pool; mount --bind /srv/data/pool /srv/data", "/srv/data/a"),
+    ] {
+        drop(new_volume("/srv/other"));
+        sh(&format!("mount --make-shared /srv; mkdir /srv/pool /srv/data; {mounts}"));
+        sh("mkdir /srv/data/a; echo first >/srv/data/a/file");
+        let store = open(&["/srv/data/a"]);
+        draft(&store).unwrap();
+        store
+            .writer()
+            .replace("/srv/data/a", &store.top().join("import/srv/data/a"), Duration::ZERO)
+            .unwrap();
+        store.writer().tidy_import().unwrap();
+        sh("echo second >>/srv/data/a/file");
+        let store = start(store);
+        sh(&format!("echo third >>{alias}/file"));
+        store.release(&Meter::default()).unwrap();
+        assert_eq!(
+            sh(&format!("! mountpoint -q {alias} && cat {alias}/file")),
+            "first\nsecond\nthird",
+            "{mounts}"
+        );
+    }
+}
+
+#[test]
+#[ignore = "needs root"]
+fn no_backup_of_one_file_system_finds_an_original_beside_its_folder() {
+    // Only the first parent is on the file system of the shelf.
+    for parent in ["/var/lib/apps", "/srv/apps"] {
+        let folder = format!("{parent}/a");
+        let store = new_volume(&folder);
+        sh(&format!(
+            "mount --make-shared /srv; cd {parent}; mkdir a.sfha-old-1; echo older >a.sfha-old-1/file"
+        ));
+        let mut visitor = waiting_shell(&format!("cd {folder}"), "grep -q first file");
+        let store = start(store);
+        store.writer().shelve_originals();
+        let saved = || sh(&format!("tar --one-file-system -cC {parent} . | tar -xO"));
+        let is_named = !store.users_of_old_files().is_empty();
+        assert_eq!(
+            (saved().as_str(), is_named),
+            if parent == "/srv/apps" { ("first", true) } else { ("", false) }
+        );
+        assert!(visitor.wait().unwrap().success());
+        store.unlock_unused_originals().unwrap();
+        let shelved = format!("/var/lib/sfha-originals{folder}.sfha-old-*");
+        assert_eq!([saved(), sh(&format!("cat {shelved}/file"))], ["", "older\nfirst"]);
+        sh(&format!("! setpriv --reuid=65534 ls /var/lib/sfha-originals{parent}"));
+        store.release(&Meter::default()).unwrap();
+        assert_eq!(
+            sh("! grep sfha-old /proc/self/mounts && find /srv /var/lib -path '*sfha-old*/file' | wc -l"),
+            "2"
+        );
+    }
+}
+
+#[test]
+#[ignore = "needs root"]
+fn an_original_comes_back_from_the_shelf_even_if_its_move_was_not_recorded() {
+    let store = new_volume("/var/lib/apps/a");
+    draft(&store).unwrap();
+    let source = store.top().join("import/var/lib/apps/a");
+    let original = store.writer().replace("/var/lib/apps/a", &source, Duration::ZERO).unwrap();
+    let beside =
+        std::path::Path::new("/").join(original.kept.strip_prefix("/var/lib/sfha-originals").unwrap());
+    store.writer().save(|state| state.originals[0].kept = beside).unwrap();
+    sh("umount /var/lib/apps/a");
+    let store = open(&["/var/lib/apps/a"]);
+    store.writer().tidy_import().unwrap();
+    assert_eq!(sh("test ! -e /var/lib/sfha-originals; cat /var/lib/apps/a/file"), "first");
+    assert!(store.state().originals.is_empty());
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_program_with_its_own_mount_of_an_original_is_named_until_it_ends() {
+    let store = new_volume("/var/lib/apps/a");
+    let mut container = waiting_shell(
+        "exec unshare -m sh -c 'mount --bind /var/lib/apps/a /srv; echo; read -r _; exit 0'",
+        "",
+    );
+    let store = start(store);
+    assert_eq!(store.users_of_old_files(), [format!("sh (PID {})", container.id())]);
+    container.wait().unwrap();
+    assert!(store.users_of_old_files().is_empty());
 }
 
 #[test]
@@ -208,7 +302,7 @@ fn no_program_writes_to_the_renamed_original() {
     assert!(!visitor.wait().unwrap().success());
     assert_eq!(sh("cat /srv/a/file"), "first\nsecond");
     store.unlock_unused_originals().unwrap();
-    sh("rm -r /srv/a.sfha-old-*");
+    sh("rm -r /var/lib/sfha-originals/srv/a.sfha-old-*/*");
 }
 
 #[test]

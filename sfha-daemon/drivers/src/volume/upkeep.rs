@@ -25,13 +25,19 @@ const LEAD_TIME: Duration = Duration::from_secs(20);
 /// Keeps doing the work that follows the replacement of a folder: starting containers and unlocking originals. This has
 /// its own thread, because Docker and large folders take time.
 pub fn tend_originals(store: &Store) -> ! {
-    let tend = || {
+    let mut has_shelved = false;
+    let mut tend = || {
         store.writer().tidy_import()?;
         if store.state().live != Live::Sealed || store.memory().looked.elapsed() > LEAD_TIME {
             store.start_containers()?;
             store.restart_outdated_containers()?;
         }
-        store.unlock_unused_originals()
+        store.unlock_unused_originals()?;
+        // Once, because covers do not outlast a boot, and because older releases have left originals beside their folders.
+        if store.state().newest().is_some() && !std::mem::replace(&mut has_shelved, true) {
+            store.writer().shelve_originals();
+        }
+        anyhow::Ok(())
     };
     loop {
         tend().unwrap_or_else(|error| eprintln!("{error:#}"));
@@ -72,16 +78,19 @@ impl Writer<'_> {
             old != new
                 && (is_tight || since.elapsed() > SHOW_TIME || self.outline(&old) != self.outline(&new))
         };
+        self.correct_parents()?;
+        let hidden = self.hidden_folders();
+        let is_outdated = hidden != self.memory().hidden;
         if state.live == Live::Unused
-            && state.newest().is_some_and(|new| shown.is_none_or(|it| is_stale(it, new)))
+            && state.newest().is_some_and(|new| is_outdated || shown.is_none_or(|it| is_stale(it, new)))
         {
             cleanup::mount_folders(self)?;
         }
+        self.memory().hidden = hidden;
         if state.live == Live::Open {
             reserve::fill(self.top())?;
-            primary::note_parents(self, self.known_parents())?;
         }
-        self.correct_parents()
+        if matches!(state.live, Live::Open | Live::Editable) { self.note_own_parents() } else { Ok(()) }
     }
 
     /// What decides whether this node is ready: which folders there are, and the files of a project.

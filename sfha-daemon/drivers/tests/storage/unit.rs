@@ -122,7 +122,7 @@ impl Unit {
 
     #[track_caller]
     pub fn position(&self) -> Position {
-        match self.order(Order::Position { is_idle: false, is_primary: false }) {
+        match self.order(Order::Position { is_idle: false, is_primary: false, edits: None }) {
             Answer::At(position) => position,
             other => panic!("{other:?}"),
         }

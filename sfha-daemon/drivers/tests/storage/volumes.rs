@@ -264,3 +264,68 @@ fn the_primary_reads_its_files_once_for_copies_at_different_snapshots() {
     assert_eq!([compared(0, &all), compared(1, &all), compared(1, &all[1..])], [0, 0, 1]);
     wait_for("2", || first.host.attempt("grep -c ^reading /run/log").1);
 }
+
+#[test]
+#[ignore = "needs root"]
+fn edits_of_a_stopped_service_reach_a_copy_that_was_away() {
+    let [first, second] = copied("echo old >file");
+    first.stop();
+    second.restart();
+    first.order(Order::Position { is_idle: true, is_primary: true, edits: None });
+    first.in_folder("echo edited >file");
+    let edits = Some(sfha_drivers::volume::Source {
+        me: second.host.address,
+        primary: first.host.address,
+        generation: 1,
+    });
+    second.order(Order::Position { is_idle: false, is_primary: false, edits });
+    wait_for(0, || second.host.attempt(&format!("grep -r edited {TOP}/snapshots")).0);
+    second.lead(2);
+    assert_eq!(second.in_folder("cat file"), "edited");
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_copy_is_never_easier_to_read_than_its_original() {
+    let [first, second] = copied("echo secret >file");
+    let is_open = |unit: &Unit| unit.host.attempt("setpriv --reuid=65534 cat /srv/app/file").0 == 0;
+    let position =
+        |unit: &Unit| unit.order(Order::Position { is_idle: false, is_primary: false, edits: None });
+    let refusal = || Failed("open-parent: /srv (root:root 700)".into());
+    wait_for(true, || is_open(&second));
+    first.host.sh("chmod 700 /srv");
+    wait_for((Done, refusal(), false), || (second.follow(), position(&second), is_open(&second)));
+    assert_eq!(second.order(Order::Lead { generation: 2 }), refusal());
+    assert_eq!(second.host.sh("stat -c %a /srv; chmod 700 /srv"), "755");
+    wait_for(0, || second.host.attempt("cat /srv/app/file").0);
+
+    // A node that is stricter than the original does not shut the others out by taking over.
+    first.host.sh("chmod 755 /srv");
+    wait_for(0, || second.host.attempt(&format!("grep -q '\"/srv\":[^}}]*\"mode\":493' {TOP}/state.json")).0);
+    second.take_over_from(&first);
+    first.take_over_from(&second);
+
+    second.host.sh("chmod 755 /srv");
+    first.host.sh("chmod 700 /srv");
+    wait_for((Done, refusal()), || (second.follow(), position(&second)));
+    second.carry_out(Order::Release);
+    assert_eq!((is_open(&second), second.in_folder("cat file").as_str()), (false, "secret"));
+}
+
+#[test]
+#[ignore = "needs root"]
+fn an_added_folder_that_cannot_be_imported_stays_plain_until_the_next_start() {
+    let [first, _second] = copied("echo old >file");
+    first.host.sh("mkdir -p /srv/fixed/new; echo own >/srv/fixed/new/file; chattr +i /srv/fixed");
+    first.added.set(Some("/srv/fixed/new"));
+    let restart = |generation| {
+        first.stop();
+        first.carry_out(Order::Start { import: None, is_primary: Some(true) });
+        first.carry_out(Order::Lead { generation });
+        first.order(Order::Confirm)
+    };
+    assert!(matches!(restart(2), sfha_core::driver::Answer::Warning(_)));
+    first.host.sh("echo more >>/srv/fixed/new/file; chattr -i /srv/fixed");
+    assert_eq!(restart(3), Done);
+    assert_eq!(first.host.sh(&format!("cat {TOP}/live/srv/fixed/new/file")), "own\nmore");
+}

@@ -36,6 +36,9 @@ pub async fn run(global: &Global, args: ProtectArgs) -> Result<(), Problem> {
         ask::confirm(global, &t!("ask-protect"))?;
         // The operator has confirmed exactly these projects and this address, so the request names them.
         params.folders = plan.services.iter().filter_map(|it| it.project.clone()).collect();
+        // The daemon refuses to exclude a folder that only a skipped project uses.
+        let is_used = |folder: &String| plan.left_behind.iter().any(|it| it.name == *folder);
+        params.exclude.retain(|it| plan.skipped.is_empty() || is_used(it));
         params.address = plan.vip.clone().filter(|it| it.new).map(|it| it.address);
         let begun = server::request(session, &ProtectParams { dry_run: false, ..params }).await?;
         (plan.dry_run, plan.operation, plan.services) = (false, begun.operation, begun.services);

@@ -75,11 +75,11 @@ async fn add(global: &Global, params: &ServiceAddParams) -> Result<(), Problem> 
     let (session, name) = (&session(global), params.name.as_str());
     confirm(global, params).await?;
     new_service::add(session, params).await?;
+    if params.replicate.is_some() {
+        volumes::wait_imported(session, name).await?;
+    }
     // A project gets no volume of its own if all its folders are in the volumes of other services.
     let has_volume = params.replicate.is_some() && copies::find(session, name).await.is_ok();
-    if has_volume {
-        volumes::wait_imported(session, name, &session.status().await?.node).await?;
-    }
     let (status, first) = start::wait(session, name).await?;
     let mut lines = vec![(Tone::Plain, t!("done-service-added", name = name, unit = params.unit.as_str()))];
     lines.extend(first);

@@ -1,6 +1,6 @@
 //! The plan of `sfha protect`.
 
-use sfha_proto::protect::{LeftKind, PlannedService, ProtectPlan};
+use sfha_proto::protect::{LeftKind, PlannedService, ProtectPlan, SharedNetwork};
 
 use super::{Sentence, Tone, copies};
 use crate::text::escape::visible;
@@ -17,7 +17,15 @@ pub fn plan(plan: &ProtectPlan) -> Vec<Sentence> {
     lines.extend(left_behind(plan));
     lines.extend(warnings(&plan.services).map(|text| (Tone::Warn, text)));
     lines.extend(copies::folder_users(&plan.folder_users));
+    lines.extend(shared_networks(&plan.shared_networks));
+    lines.extend(plan.vip.iter().map(|_| (Tone::Warn, t!("plan-backups"))));
     lines
+}
+
+/// Says that the volumes of projects that share a network can return to different moments.
+pub fn shared_networks(all: &[SharedNetwork]) -> Option<Sentence> {
+    let named = Vec::from_iter(all.iter().map(|it| format!("{} ({})", it.name, it.services.join(", "))));
+    (!all.is_empty()).then(|| (Tone::Warn, t!("plan-moments", names = visible(&named.join(", ")))))
 }
 
 fn summary(plan: &ProtectPlan) -> Vec<String> {

@@ -15,7 +15,9 @@
 
 mod choice;
 mod copy;
+mod edits;
 mod floor;
+mod import;
 mod primary;
 mod promotion;
 mod replay;
@@ -29,6 +31,7 @@ use crate::action::Action;
 use crate::agreement::message::GroupMessage;
 use crate::agreement::replication::{CopyReport, Question};
 use crate::cluster::grants::GrantContext;
+use crate::cluster::log::majority::can_record_copies;
 use crate::cluster::log::proposals::Proposals;
 use crate::cluster::outbox::Outbox;
 use crate::config::resources::Service;
@@ -40,6 +43,8 @@ use crate::time::Time;
 
 use choice::CleanStop;
 use copy::{LocalCopy, Situation, Wanted};
+use edits::Edits;
+use import::Attempts;
 use primary::{Primary, wait_for};
 use promotion::Candidate;
 
@@ -65,6 +70,8 @@ struct Database {
     last_lags: Vec<(NodeId, u64)>,
     /// What it had replayed before its last promotion that timed out.
     timed_out_at: Option<u64>,
+    import: Attempts,
+    edits: Edits,
 }
 
 #[derive(Debug, Clone)]
@@ -98,6 +105,8 @@ impl Database {
             clean_stop: None,
             last_lags: Vec::new(),
             timed_out_at: None,
+            import: Attempts::default(),
+            edits: Edits::default(),
         }
     }
 
@@ -219,6 +228,7 @@ impl Local {
         now: Time,
     ) {
         database.copy.due.take_if(|at| *at <= now);
+        follow_edits(cx, proposals, out, database, now);
         if self.held.contains(&database.name) {
             return self.lead(cx, proposals, out, database, now);
         }
@@ -239,6 +249,8 @@ impl Local {
         } else if database.change.is_some() && !database.copy.is_busy() {
             // It is promoted as it was read.
             return;
+        } else if let Some(removal) = database.import.give_up(cx, &database.name) {
+            proposals.propose(cx, out, None, removal, now);
         }
         let situation = situation(cx, database);
         if let Some(step) = database.copy.next_step(&situation, now) {
@@ -264,6 +276,9 @@ impl Local {
                 self.primary_answered(cx, out, &mut database, answer, now)
             }
             Some(step) => {
+                if step == Step::Start {
+                    database.import.note(answer.problem(), now);
+                }
                 let situation = situation(cx, &database);
                 database.copy.answered(step, answer, &situation, now);
             }
@@ -303,6 +318,36 @@ fn copy_here<'a>(cx: &GrantContext<'a>, name: &str) -> Option<&'a Service> {
             cx.state.services.get(name).filter(|it| it.replicas.is_some() && cx.state.allows(name, cx.me))
         }
     }
+}
+
+/// Keeps the record of a volume whose service is idle on this node.
+fn follow_edits(
+    cx: &GrantContext<'_>,
+    proposals: &mut Proposals,
+    out: &mut Outbox,
+    database: &mut Database,
+    now: Time,
+) {
+    let name = database.name.as_str();
+    if !is_idle(cx, database) {
+        database.edits = Edits::default();
+    } else if let Some(record) = database.edits.next_record(cx, name, now)
+        && can_record_copies(cx)
+        && !proposals.has_own(|it| change_of(it, name).is_some())
+    {
+        let command = Command::Copies { service: name.to_owned(), command: CopyCommand::Record(record) };
+        proposals.propose(cx, out, None, command, now);
+    }
+}
+
+/// Whether this node is the last primary of a volume, and no node is about to start the service.
+fn is_idle(cx: &GrantContext<'_>, database: &Database) -> bool {
+    let name = database.name.as_str();
+    let rests = || matches!(database.role, Role::Replica) && cx.ledger.rests_on(cx.state, name, cx.me);
+    cx.state.volume_of(name).is_some()
+        && cx.membership.is_operational()
+        && cx.state.copies.get(name).is_some_and(|record| record.primary == cx.me && record.generation > 0)
+        && (rests() || cx.ledger.holder(name).or(cx.ledger.target(name)).is_none())
 }
 
 /// The removal has to be on most disks before a node makes its copy a plain server.
@@ -394,7 +439,10 @@ fn context(cx: &GrantContext<'_>, database: &Database) -> Box<Context> {
     let (name, me) = (database.name.as_str(), cx.me);
     let record = cx.state.copies.get(name).or_else(|| Some(&cx.state.retired.get(name)?.record));
     let address = |node: NodeId| cx.state.nodes.get(&node).map(|node| node.address);
-    let rests = matches!(database.role, Role::Replica) && cx.ledger.rests_on(cx.state, name, me);
+    let is_at_rest = |primary: NodeId| {
+        let copy = cx.ledger.copy(name, primary).filter(|it| it.volume().is_some());
+        primary != me && copy.is_some_and(|it| matches!(it.state, CopyState::Stopped | CopyState::Waiting))
+    };
     Box::new(Context {
         node: cx.state.node_name(me),
         address: address(me),
@@ -408,10 +456,9 @@ fn context(cx: &GrantContext<'_>, database: &Database) -> Box<Context> {
         },
         replace: record.is_some_and(|record| record.may_replace(me)),
         keep: record.is_none_or(|record| record.must_keep(me)),
-        is_idle: cx.state.volume_of(name).is_some()
-            && cx.membership.is_operational()
-            && record.is_some_and(|record| record.primary == me && record.generation > 0)
-            && (rests || cx.ledger.holder(name).or(cx.ledger.target(name)).is_none()),
+        is_idle: is_idle(cx, database),
+        follows_edits: matches!(database.role, Role::Replica | Role::Candidate(_))
+            && record.is_some_and(|record| is_at_rest(record.primary)),
     })
 }
 

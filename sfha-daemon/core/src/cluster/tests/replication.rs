@@ -31,6 +31,10 @@ pub(super) struct Copies {
     problem: Option<DriverProblem>,
     /// The answer to the next `lead`.
     next_lead: Option<Answer>,
+    /// The node on which each start fails, and why.
+    failing_start: Option<(NodeId, DriverProblem)>,
+    /// The node whose edits a copy receives when it is told to.
+    edited_on: Option<NodeId>,
 }
 
 impl Copies {
@@ -39,7 +43,13 @@ impl Copies {
     }
 
     pub(super) fn answer(&mut self, node: NodeId, name: &str, step: Step, context: Context) -> Answer {
+        if let Some(edited) = self.edited_on.filter(|_| context.follows_edits) {
+            self.of(node).number = self.of(edited).number;
+        }
         match step {
+            Step::Start if let Some((_, problem)) = self.failing_start.clone().filter(|it| it.0 == node) => {
+                return Answer::Failed(problem);
+            }
             Step::Position if let Some(problem) = self.problem.clone() => return Answer::Failed(problem),
             Step::Position => {
                 let number = self.of(node).number + u64::from(self.ahead.contains(&(node, name)));

@@ -26,6 +26,12 @@ pub fn may_import(content: Content, is_new_project: bool) -> bool {
     }
 }
 
+/// Whether the application may go on with a plain folder whose import into its existing volume has failed. It has used
+/// that folder until now if this node `was_primary`. A project does not start on a Docker volume that is not mounted.
+pub fn may_stay_plain(folder: &str, content: Content, was_primary: bool) -> bool {
+    was_primary && may_import(content, false) && !folder.ends_with("/_data")
+}
+
 /// Returns the path from which the first import has to copy a folder, or `None` if the folder may start empty.
 /// `origin` is the anonymous Docker volume that a container has for it now, and `seen` is what this function returned
 /// last time. Files that were once seen stay required, although their container or their folder has gone since.
@@ -99,6 +105,20 @@ mod tests {
         let verdicts =
             |is_new_project| [Absent, Empty, Files, Volume].map(|it| may_import(it, is_new_project));
         assert_eq!([false, true].map(verdicts), [[false, true, true, false], [true, true, true, false]]);
+    }
+
+    #[test]
+    fn only_the_last_primary_goes_on_with_a_folder_that_it_cannot_import() {
+        for (folder, content, was_primary, verdict) in [
+            ("/a", Files, true, true),
+            ("/a", Empty, true, true),
+            ("/a", Files, false, false),
+            ("/a", Absent, true, false),
+            ("/a", Volume, true, false),
+            ("/volumes/a/_data", Files, true, false),
+        ] {
+            assert_eq!(may_stay_plain(folder, content, was_primary), verdict, "{folder} {content:?}");
+        }
     }
 
     #[test]

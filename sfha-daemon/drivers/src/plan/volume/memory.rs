@@ -52,6 +52,10 @@ pub struct Memory {
     pub fed: BTreeMap<IpAddr, Fed>,
     /// The snapshot that is mounted on the folders of a replica, and since when.
     pub shown: Option<(Snapshot, Instant)>,
+    /// The folders that a replica does not show, because a parent would open them to more users.
+    pub hidden: Vec<String>,
+    /// The added folders whose import has failed, and why. They stay plain folders until the next start of the service.
+    pub unimported: BTreeMap<String, DriverProblem>,
     /// When each folder was mounted again. A container that was started earlier still has the previous mount.
     pub remounted: BTreeMap<String, jiff::Timestamp>,
     /// The error of each chore whose last attempt has failed.
@@ -88,6 +92,8 @@ impl Memory {
             bad_parents: Vec::new(),
             rejected: None,
             lacks_room: false,
+            hidden: Vec::new(),
+            unimported: BTreeMap::new(),
             in_use,
         }
     }

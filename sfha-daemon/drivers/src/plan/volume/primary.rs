@@ -78,7 +78,7 @@ fn begin_from(disk: &impl Disk, from: &Subvolume) -> Result<()> {
 pub fn lead(disk: &impl Disk, generation: u64, describe: impl FnOnce(&mut Lineage)) -> Result<()> {
     let state = disk.recorded();
     let (newest, current) = state.newest().zip(state.current()).context(Incomplete)?;
-    for folder in &disk.folders() {
+    for folder in disk.folders().iter().filter(|it| !disk.memory().unimported.contains_key(*it)) {
         ensure!(disk.has(&current, folder)?, LacksFolder.about(folder));
     }
     open_live(disk)?;

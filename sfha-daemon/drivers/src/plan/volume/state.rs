@@ -67,7 +67,8 @@ pub struct Lineage {
     pub pins: BTreeMap<IpAddr, BTreeSet<u64>>,
     /// The users who own the folders on the primary.
     pub owners: BTreeMap<String, u32>,
-    /// The folders above the replicated ones, as the primary has them.
+    /// The folders above the replicated ones, as the first primary had them, or as an operator has last changed them on a
+    /// primary.
     #[serde(default)]
     pub parents: Parents,
 }
@@ -141,16 +142,33 @@ pub struct State {
     /// The inodes of the plain folders that a release has made.
     #[serde(default)]
     pub released: BTreeMap<String, u64>,
+    /// The folders above the replicated ones, as this node had them when it was last the primary.
+    #[serde(default)]
+    pub own_parents: Parents,
+    /// The containers that have an older mount of a folder, and that a restart would delete.
+    #[serde(default)]
+    pub outdated_containers: Vec<OutdatedContainer>,
 }
 
 pub type Parents = BTreeMap<PathBuf, Rights>;
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rights {
     pub user: u32,
     pub group: u32,
     pub mode: u32,
     pub acl: Vec<u8>,
+    /// The names of `user` and `group`, which may have other numbers on another node.
+    #[serde(default)]
+    pub names: [Option<String>; 2],
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OutdatedContainer {
+    pub id: String,
+    pub name: String,
+    /// Stays open as long as the container runs.
+    pub root: Handle,
 }
 
 /// What a node had at a path before the volume took its place.

@@ -90,6 +90,93 @@ fn a_copy_that_lacks_the_edits_of_a_stopped_service_is_not_shown_in_sync() {
     assert_eq!((in_sync(&lab), status(&lab, 1).copies[0].behind), ("n2".into(), true));
 }
 
+fn set_stopped(lab: &mut Lab, stopped: bool) {
+    let command = Command::SetStopped { name: "db".into(), stopped };
+    lab.tell(1, Event::Propose { request: 90 + u64::from(stopped), command });
+    lab.pass(10_000);
+}
+
+/// A stopped service whose files are editable on node 2.
+fn editable() -> Lab {
+    let mut lab = lab(application("/srv/a"));
+    for node in 1..=3 {
+        lab.copies.of(node).volume =
+            Some(Box::new(VolumeStatus { editable: node == 2, ..VolumeStatus::default() }));
+    }
+    set_stopped(&mut lab, true);
+    lab
+}
+
+#[test]
+fn a_service_that_was_edited_on_a_node_in_standby_starts_elsewhere_once_the_edits_have_arrived() {
+    let mut lab = editable();
+    lab.copies.of(2).number += 1;
+    lab.propose(1, 2, Command::SetStandby { node: 2, standby: true });
+    lab.pass(10_000);
+    lab.copies.of(2).volume = Some(Box::default());
+    set_stopped(&mut lab, false);
+    assert_eq!((lab.holders("db"), in_sync(&lab)), (vec![], "n2".into()));
+    lab.copies.edited_on = Some(2);
+    lab.pass(20_000);
+    assert_eq!((lab.holders("db"), lab.copies.of(1).number), (vec![1], 1));
+}
+
+#[test]
+fn a_copy_that_misses_edits_leaves_the_record_until_it_has_them() {
+    let mut lab = editable();
+    let recorded = |lab: &Lab| Vec::from_iter(lab.nodes[&1].state().copies["db"].in_sync.clone());
+    lab.copies.edited_on = Some(2);
+    lab.kill(3);
+    lab.pass(200_000);
+    assert_eq!(recorded(&lab), [1, 2, 3]);
+    lab.copies.of(2).number += 1;
+    lab.pass(20_000);
+    assert_eq!((recorded(&lab), in_sync(&lab)), (vec![1, 2], "n1 n2".into()));
+    lab.start(3);
+    lab.pass(20_000);
+    assert_eq!(in_sync(&lab), "n1 n2 n3");
+
+    lab.copies.edited_on = None;
+    lab.copies.of(2).number += 1;
+    lab.pass(130_000);
+    assert_eq!(recorded(&lab), [2]);
+    keep(&mut lab, &[1, 3]);
+    set_stopped(&mut lab, false);
+    assert!(lab.holders("db").is_empty());
+}
+
+#[test]
+fn a_first_import_that_fails_removes_its_service_and_says_why() {
+    for (problem, is_kept) in
+        [("volume-full", [false, false]), ("killed", [true, false]), ("no-folder: /a", [true, true])]
+    {
+        let mut lab = Lab::new(3);
+        lab.copies.failing_start = Some((2, problem.into()));
+        lab.propose(1, 1, add(application("/srv/a")));
+        let mut is_there_after = |ms| {
+            lab.pass(ms);
+            lab.nodes[&1].state().services.contains_key("db")
+        };
+        assert_eq!([is_there_after(5000), is_there_after(50_000)], is_kept, "{problem}");
+        let error = lab.nodes[&3].status().operations.remove(0).error;
+        assert_eq!(error.is_some_and(|it| it.details["problem"] == problem), !is_kept[1]);
+        assert_eq!(lab.done.contains(&"2 Release db".into()), !is_kept[1]);
+    }
+}
+
+#[test]
+fn no_other_failure_of_a_copy_removes_a_service() {
+    let mut lab = Lab::new(3);
+    lab.copies.failing_start = Some((1, DriverProblem::DiskFull));
+    lab.propose(1, 1, add(application("/srv/a")));
+    lab.pass(60_000);
+    lab.copies.failing_start = Some((2, DriverProblem::DiskFull));
+    lab.kill(2);
+    lab.start(2);
+    lab.pass(60_000);
+    assert!(lab.nodes[&1].state().services.contains_key("db"));
+}
+
 #[test]
 fn the_unit_is_stopped_on_a_copy() {
     let mut lab = lab(application("/srv/a"));
