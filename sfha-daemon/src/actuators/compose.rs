@@ -294,7 +294,18 @@ impl Project {
         }
         match model.ok().filter(|model| last.is_some_and(|it| it.has_files_of(model))) {
             Some(model) if model.start_unconfined(&record.stops.keys().cloned().collect()).await => Ok(()),
-            Some(_) => Err(invalid("folder", &self.folder, "project-resume")),
+            Some(_) => {
+                // Compose gives up at one broken container, and leaves those that depend on it.
+                let all = docker::containers(&self.folder).await.unwrap_or_default();
+                let has_served = |it: &str| record.images.contains_key(it) && !record.stops.contains_key(it);
+                for container in all.iter().rev().filter(|it| it.has_never_run() && has_served(it.service()))
+                {
+                    if let Err(error) = docker::start(&container.id).await {
+                        warn!(container = container.name, %error, "cannot start the container");
+                    }
+                }
+                Err(invalid("folder", &self.folder, "project-resume"))
+            }
             None => Err(invalid("folder", &self.folder, "project-changed")),
         }
     }

@@ -253,7 +253,9 @@ fn a_stop_and_a_deletion_outlast_a_power_cut(home: &mut Home) {
     // The containers that the owner has started get their restart policy back.
     home.boot_the_other();
     home.run("cd /srv/site; docker compose up --detach; sfha service remove old; sfha status --wait 3m");
-    home.run("sfha service remove site");
+    home.run(
+        "sfha service stop site --yes; sfha service remove site; cd /srv/site; docker compose up --detach",
+    );
     assert_eq!(
         home.run("docker inspect --format '{{.HostConfig.RestartPolicy.Name}}' web"),
         "unless-stopped\n"
@@ -354,4 +356,10 @@ fn one_broken_container_stops_no_other_on_debian_13() {
     home.wait_problems("site", &["job failed", "once failed", "side restarting", "unused restarting"]);
     assert_eq!(home.start_of("web"), start);
     home.has_no_failure();
+
+    // Compose would not start the site after the job that fails.
+    home.boot_the_other();
+    home.wait("the copy", || home.service("site").is_some_and(|it| it.ready_on.len() == 2));
+    home.run("sfha service remove site || true");
+    home.wait("the site without sfha", || home.service("site").is_none() && home.runs("web"));
 }

@@ -246,6 +246,17 @@ impl Run<'_> {
         }
         owner::bring_in_volumes(&self.prepared.written, &self.info, &self.settings, &book.record.adopted)
             .await;
+        // Compose would start an adopted container again as it is, without its restart policy, even once sfha is gone.
+        let adopted = all.iter().filter(|it| book.record.adopted.contains(&it.id)).map(Container::service);
+        let adopted = Vec::from_iter(adopted.filter(|it| model.has_service(it)));
+        if !adopted.is_empty()
+            && model
+                .run(&self.parent, &[&["up", "--no-start", "--no-deps"], &adopted[..]].concat())
+                .await
+                .is_err()
+        {
+            warn!(services = ?adopted, "cannot replace the adopted containers");
+        }
         Ok(())
     }
 }
