@@ -10,7 +10,7 @@ project() {
     mkdir -p "$1"; cd "$1"; echo old >note
     cat >compose.yaml <<END
 services:
-  app: {image: base, container_name: ${1##*/}, command: busybox sleep 1d, stop_grace_period: 0s, volumes: ['$2:/data'], networks: [shared]}
+  app: {image: base, container_name: ${1##*/}, command: busybox sleep 1d, restart: always, stop_grace_period: 0s, volumes: ['$2:/data'], networks: [shared]}
   $3
 networks: {shared: {external: true}}
 END
@@ -60,6 +60,7 @@ fn each_project_is_protected_or_left_running_on_debian_13() {
     run(0, "docker exec stuck busybox touch /data/new; test -e /srv/fixed/stuck/files/new");
     run(0, "docker exec bound busybox touch /data/new; test -e /srv/pool/files/new");
 
+    assert_eq!(run(0, "docker inspect --format '{{.HostConfig.RestartPolicy.Name}}' stuck"), "always\n");
     assert_eq!(spare(), spare_before);
     let plan = run(0, "sfha protect --dry-run");
     assert!(plan.contains("stuck: /srv/fixed/stuck") && plan.contains("lacks the room"), "{plan}");

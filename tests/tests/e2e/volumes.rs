@@ -455,13 +455,13 @@ fn a_holder_is_only_removed_once_the_others_have_its_last_writes() {
     assert!(cluster.status(1).unwrap().nodes.iter().all(|it| !it.standby));
     run(1, "sfha maintenance off");
 
-    // No copy follows while the files of a stopped service are edited.
+    // The node of a stopped service does not leave, but its standby waits for a copy of the edits.
     run(0, "sfha service stop app --yes");
+    let stopped = wait_copy(&cluster, 1, "a stopped copy", |it| it.state == CopyState::Stopped);
     in_folder(cluster.node(0), "touch edited");
     assert!(refusal(cluster.node(0), "sfha --json leave --yes").contains("not-handed-over"));
-    let stopped = wait_copy(&cluster, 1, "a stopped copy", |it| it.state == CopyState::Stopped);
-    wait_copy(&cluster, 0, "the edit", |it| it.position > stopped.position);
-    assert!(run(0, "sfha --lang en standby").contains("only this node has the last writes"));
+    wait_copy(&cluster, 1, "the edit", |it| it.position > stopped.position);
+    assert!(run(0, "sfha --lang en standby").contains("holds no resources"));
     run(0, "sfha unstandby; sfha service start app");
     assert_eq!(wait_in_sync(&cluster, ALL).unwrap(), 0);
 

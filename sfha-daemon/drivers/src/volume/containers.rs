@@ -17,7 +17,7 @@ const QUERY_TIMEOUT: Duration = Duration::from_secs(20);
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// The fields of [`Container`], in their order.
-const FORMAT: &str = r#"[{{json .Id}}, {{json .Name}}, {{json .State.StartedAt}}, {{json .State.Pid}}, {{json .HostConfig.AutoRemove}}, {{json .Config.Labels}}, {{json .Mounts}}]"#;
+const FORMAT: &str = r#"[{{json .Id}}, {{json .Name}}, {{json .State.StartedAt}}, {{json .State.Pid}}, {{json .HostConfig.AutoRemove}}, {{json .HostConfig.RestartPolicy}}, {{json .Config.Labels}}, {{json .Mounts}}]"#;
 
 #[derive(Deserialize)]
 pub struct Container {
@@ -27,6 +27,7 @@ pub struct Container {
     pub pid: u32,
     /// Docker deletes the container when it stops.
     pub is_temporary: bool,
+    restart_policy: serde_json::Value,
     labels: serde_json::Value,
     mounts: Option<Vec<Mount>>,
 }
@@ -41,6 +42,13 @@ struct Mount {
 impl Container {
     pub fn name(&self) -> &str {
         self.name.trim_start_matches('/')
+    }
+
+    /// As `docker update --restart` takes it. `None` if Docker does not restart the container.
+    pub fn restart_policy(&self) -> Option<String> {
+        let name = self.restart_policy["Name"].as_str().filter(|it| !["", "no"].contains(it))?;
+        let limit = self.restart_policy["MaximumRetryCount"].as_u64().filter(|it| *it > 0);
+        Some(limit.map_or_else(|| name.to_owned(), |limit| format!("{name}:{limit}")))
     }
 
     /// Whether the container belongs to the Compose project of that unit.
@@ -82,8 +90,16 @@ pub fn using(folder: &str) -> Result<Vec<Container>> {
 }
 
 pub fn running() -> Result<Vec<Container>> {
-    let list =
-        || if is_docker_running() { run(&["ps", "--quiet"], QUERY_TIMEOUT) } else { Ok(String::new()) };
+    listed(&["ps", "--quiet"])
+}
+
+/// The containers of Compose's services, running or not.
+pub fn of_compose() -> Result<Vec<Container>> {
+    listed(&["ps", "--quiet", "--all", "--filter", "label=com.docker.compose.oneoff=False"])
+}
+
+fn listed(command: &[&str]) -> Result<Vec<Container>> {
+    let list = || if is_docker_running() { run(command, QUERY_TIMEOUT) } else { Ok(String::new()) };
     let ids = list()?;
     if ids.is_empty() {
         return Ok(Vec::new());
@@ -91,7 +107,7 @@ pub fn running() -> Result<Vec<Container>> {
     let described =
         match docker(&Vec::from_iter(["inspect", "--format", FORMAT].into_iter().chain(ids.lines()))) {
             // One of the containers was removed after they were listed.
-            Err(_) if list()? != ids => return running(),
+            Err(_) if list()? != ids => return listed(command),
             described => described?,
         };
     Ok(described.lines().map(serde_json::from_str).collect::<Result<_, _>>()?)

@@ -163,6 +163,9 @@ impl Writer<'_> {
     pub fn import_or_postpone(&self, origins: &Origins, meter: &Meter) -> Result<()> {
         let was_primary = self.state().live != Live::Unused;
         let Err(error) = self.import(origins, meter) else { return Ok(()) };
+        if self.state().newest().is_none() {
+            running::assume(&self.name, &self.settings().unit).unwrap_or_else(|it| eprintln!("{it:#}"));
+        }
         self.tidy_import()?;
         let left = self.lacking_folders();
         let may_stay =

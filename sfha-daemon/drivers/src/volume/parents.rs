@@ -28,10 +28,12 @@ impl Rights {
         let length = fgetxattr(&folder.file, ACL, &mut acl[..]).unwrap_or(0);
         acl.truncate(length);
         let (user, group, root) = (found.uid(), found.gid(), || Some("root".to_owned()));
-        let names = [
-            if user == 0 { root() } else { User::from_uid(user.into()).ok().flatten().map(|it| it.name) },
-            if group == 0 { root() } else { Group::from_gid(group.into()).ok().flatten().map(|it| it.name) },
-        ];
+        let user_name =
+            if user == 0 { root() } else { User::from_uid(user.into()).ok().flatten().map(|it| it.name) };
+        let group_name =
+            if group == 0 { root() } else { Group::from_gid(group.into()).ok().flatten().map(|it| it.name) };
+        let names =
+            [(user_name, user), (group_name, group)].map(|(it, id)| it.or_else(|| Some(id.to_string())));
         Ok(Self { user, group, mode: found.mode() & 0o7777, acl, names })
     }
 

@@ -6,16 +6,51 @@ use std::path::PathBuf;
 use anyhow::Result;
 use serde::{Deserialize, Serialize};
 use sfha_core::config::ServiceKind;
+use sfha_core::config::volume::FOLDER_UNIT;
 
+use super::containers::Container;
 use super::{containers, sources};
 use crate::system;
 
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 enum Running {
-    /// The IDs of a project's containers, in the order in which they were started.
-    Containers(Vec<String>),
-    Unit(String),
+    /// The IDs of a project's containers, in the order in which they were started. Each has its restart policy, which
+    /// sfha turns off.
+    Containers(Vec<(String, Option<String>)>),
+    /// sfha disables the unit.
+    Unit { name: String, is_active: bool, is_enabled: bool },
+}
+
+impl Running {
+    fn project(unit: &str, mut all: Vec<Container>) -> Self {
+        all.sort_by_key(|it| it.started_at);
+        let own = all.iter().filter(|it| it.is_of(unit));
+        Self::Containers(own.map(|it| (it.id.clone(), it.restart_policy())).collect())
+    }
+
+    fn save(&self, name: &str) -> Result<()> {
+        system::write(&file(name), serde_json::to_vec(self)?, 0o600).map(drop)
+    }
+
+    /// Returns the outcome of each command.
+    fn start(&self) -> Vec<Result<String>> {
+        let mut outcomes = Vec::new();
+        match self {
+            Self::Containers(all) => {
+                for (id, policy) in all {
+                    outcomes
+                        .extend(policy.iter().map(|it| containers::docker(&["update", "--restart", it, id])));
+                    outcomes.push(containers::docker(&["start", id]));
+                }
+            }
+            Self::Unit { name, is_active, is_enabled } => {
+                outcomes.extend(is_enabled.then(|| system::systemctl(&["enable", "--", name])));
+                outcomes.extend(is_active.then(|| system::systemctl(&["start", "--no-block", "--", name])));
+            }
+        }
+        outcomes
+    }
 }
 
 fn file(name: &str) -> PathBuf {
@@ -24,29 +59,33 @@ fn file(name: &str) -> PathBuf {
 
 /// Called while the application of `unit` still runs without sfha.
 pub fn note(name: &str, unit: &str) -> Result<()> {
-    let running = match ServiceKind::of(unit) {
-        ServiceKind::Compose(_) => {
-            let mut all = containers::running()?;
-            all.sort_by_key(|it| it.started_at);
-            Running::Containers(all.into_iter().filter(|it| it.is_of(unit)).map(|it| it.id).collect())
+    let is =
+        |verb: &str, state: &str| system::systemctl(&[verb, "--", unit]).is_ok_and(|it| it.trim() == state);
+    match ServiceKind::of(unit) {
+        _ if unit.is_empty() => Ok(()),
+        ServiceKind::Compose(_) => Running::project(unit, containers::running()?).save(name),
+        _ => {
+            let (is_active, is_enabled) = (is("is-active", "active"), is("is-enabled", "enabled"));
+            Running::Unit { name: unit.into(), is_active, is_enabled }.save(name)
         }
-        _ if !unit.is_empty() && system::systemctl(&["is-active", "--", unit]).is_ok() => {
-            Running::Unit(unit.into())
-        }
-        _ => return system::remove(&file(name)),
-    };
-    system::write(&file(name), serde_json::to_vec(&running)?, 0o600).map(drop)
+    }
+}
+
+/// Called when a first import has failed. A service that comes from a file of settings has had no precopy, so nobody
+/// has seen what ran. That file asks for the whole application.
+pub fn assume(name: &str, unit: &str) -> Result<()> {
+    match ServiceKind::of(unit) {
+        _ if unit.is_empty() || unit.starts_with(FOLDER_UNIT) || file(name).exists() => Ok(()),
+        ServiceKind::Compose(_) => Running::project(unit, containers::of_compose()?).save(name),
+        _ => Running::Unit { name: unit.into(), is_active: true, is_enabled: false }.save(name),
+    }
 }
 
 /// Called when the folders are plain again. Starts nothing if files of the application have gone meanwhile. A failed
 /// start is only logged, because the owner may have replaced a container.
 pub fn start_again(name: &str) -> Result<()> {
-    let noted = serde_json::from_slice(&system::read_bytes(&file(name))?).ok();
-    let starts = match noted.filter(|_| sources::are_present(name)) {
-        Some(Running::Containers(ids)) => ids.iter().map(|id| containers::docker(&["start", id])).collect(),
-        Some(Running::Unit(unit)) => vec![system::systemctl(&["start", "--no-block", "--", &unit])],
-        None => Vec::new(),
-    };
+    let noted: Option<Running> = serde_json::from_slice(&system::read_bytes(&file(name))?).ok();
+    let starts = noted.filter(|_| sources::are_present(name)).map(|it| it.start()).unwrap_or_default();
     starts.iter().filter_map(|it| it.as_ref().err()).for_each(|error| eprintln!("{error:#}"));
     forget(name);
     Ok(())

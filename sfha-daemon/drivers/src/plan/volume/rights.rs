@@ -41,10 +41,11 @@ impl Rights {
         }
     }
 
-    /// These rights, with the numbers that an owner and a group of the same names have in the `original`.
+    /// These rights, with the numbers that an owner and a group of the same names have in the `original`. If 0.5.0
+    /// has recorded the original, the owners count as the same: its copies must still take over during an upgrade.
     fn numbered_as(&self, original: &Self) -> Self {
         let is_same =
-            |index: usize| self.names[index].is_some() && self.names[index] == original.names[index];
+            |index: usize| original.names[index].is_none() || self.names[index] == original.names[index];
         let user = if is_same(0) { original.user } else { self.user };
         Self { user, group: if is_same(1) { original.group } else { self.group }, ..self.clone() }
     }
@@ -104,13 +105,16 @@ pub fn changed_parents(original: &Parents, before: &Parents, mut own: Parents) -
 mod tests {
     use super::*;
 
-    /// Parses `MODE USER GROUP`, which may be followed by `uID` or `gID` for an ACL that lets them enter, or `=NAME`.
+    /// Parses `MODE USER GROUP`, which may be followed by `uID` or `gID` for an ACL that lets them enter, `=NAME`,
+    /// or `?` for a record without names.
     fn rights(text: &str) -> Rights {
         let words = Vec::from_iter(text.split(' '));
         let (mode, user, group) = (u32::from_str_radix(words[0], 8), words[1].parse(), words[2].parse());
         let mut rights =
             Rights { mode: mode.unwrap(), user: user.unwrap(), group: group.unwrap(), ..Rights::default() };
+        rights.names = [words[1], words[2]].map(|it| Some(it.to_owned()));
         match words.get(3).map(|it| it.split_at(1)) {
+            Some(("?", _)) => rights.names = [None, None],
             Some(("=", name)) => rights.names = [name, name].map(|it| Some(it.to_owned())),
             Some((kind, id)) => {
                 let tag = if kind == "u" { NAMED_USER } else { NAMED_GROUP } as u8;
@@ -142,6 +146,8 @@ mod tests {
             ("700 7 7", "700 8 8", "755 0 0", Some("/a (7:7 700)")),
             ("750 7 7 =anna", "750 8 8 =anna", "755 0 0", None),
             ("750 7 7 =anna", "750 8 8 =ben", "755 0 0", Some("/a (anna:anna 750)")),
+            ("750 7 7 ?", "750 8 8 =anna", "755 0 0", None),
+            ("750 7 7 ?", "755 8 8 =anna", "755 0 0", Some("/a (7:7 750)")),
             ("750 0 0", "750 0 0 u9", "755 0 0", Some("/a (0:0 750)")),
             ("750 0 0 u9", "750 0 0 g9", "755 0 0", Some("/a (0:0 750)")),
             ("750 0 4 u9", "750 0 4", "755 0 0", Some("/a (0:4 750)")),

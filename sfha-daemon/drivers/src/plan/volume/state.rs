@@ -158,7 +158,8 @@ pub struct Rights {
     pub group: u32,
     pub mode: u32,
     pub acl: Vec<u8>,
-    /// The names of `user` and `group`, which may have other numbers on another node.
+    /// The names of `user` and `group`, which may have other numbers on another node. The number stands for a
+    /// missing name. 0.5.0 records none.
     #[serde(default)]
     pub names: [Option<String>; 2],
 }
