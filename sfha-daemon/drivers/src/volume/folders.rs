@@ -107,8 +107,11 @@ pub fn detach(top: &Path, folder: &str) -> Result<bool> {
     let (path, mut was_mounted) = (Path::new(folder), false);
     check(top, folder)?;
     while mount_on(path).is_some() {
-        umount2(&*Direct::entry(path)?, MntFlags::MNT_DETACH | MntFlags::UMOUNT_NOFOLLOW)
-            .context(folder.to_owned())?;
+        match umount2(&*Direct::entry(path)?, MntFlags::MNT_DETACH | MntFlags::UMOUNT_NOFOLLOW) {
+            // A parent that is mounted on itself hides an alias with the same path.
+            Err(nix::errno::Errno::EINVAL) if was_mounted => break,
+            unmounted => unmounted.context(folder.to_owned())?,
+        }
         was_mounted = true;
     }
     Ok(was_mounted)
@@ -226,15 +229,15 @@ fn move_aside_in_steps(top: &Path, folder: &str, kept: &Path, source: &Path) -> 
     let spare = spare_name(folder);
     let (entry, aside, prepared) =
         (Direct::entry(folder.as_ref())?, Direct::entry(kept)?, Direct::entry(spare.as_ref())?);
-    let placeholder = placeholder(&spare, source.is_dir())?;
+    let is_folder = source.is_dir();
+    let placeholder = placeholder(&spare, is_folder)?;
     mount_over(source, &placeholder)?;
     with_private_mounts(top, |private| {
         detach(top, &spare)?;
         unlock(&spare);
         private.drop_aliases()?;
         // A file keeps its name until the rename replaces it. The name of a folder is free for a moment.
-        let moved =
-            if source.is_dir() { fs::rename(&*entry, &*aside) } else { fs::hard_link(&*entry, &*aside) };
+        let moved = if is_folder { fs::rename(&*entry, &*aside) } else { fs::hard_link(&*entry, &*aside) };
         moved.with_context(|| format!("cannot rename {folder}"))?;
         loop {
             match fs::rename(&*prepared, &*entry) {
@@ -276,7 +279,7 @@ pub fn put_in_place(top: &Path, files: &Path, folder: &str) -> Result<()> {
     if mount_on(folder.as_ref()).is_none() && is_same_file(files, &entry) {
         return Ok(fs::remove_file(files)?);
     }
-    let make_way = || {
+    let replace = || {
         detach(top, folder)?;
         unlock(folder);
         if content(folder)? == Content::Files {
@@ -284,18 +287,18 @@ pub fn put_in_place(top: &Path, files: &Path, folder: &str) -> Result<()> {
             system::move_to(&entry, &Direct::entry(&kept)?)?;
             eprintln!("{folder} is kept as {}", kept.display());
         }
-        anyhow::Ok(())
+        system::rename(files, &entry)
     };
     // Only this thread sees the unlocked placeholder. For all others, the rename itself removes the read-only mount.
     let unseen = |private: &PrivateMounts| {
         detach(top, folder)?;
         ensure!(content(folder)? != Content::Files, "the mount would move aside with these files");
-        make_way()?;
+        unlock(folder);
         private.drop_aliases()?;
         system::rename(files, &entry)
     };
     match with_private_mounts(top, unseen) {
-        Err(_) if files.try_exists()? => make_way().and_then(|()| system::rename(files, &entry)),
+        Err(_) if files.try_exists()? => replace(),
         outcome => outcome,
     }
 }

@@ -118,7 +118,7 @@ fn a_service_that_was_edited_on_a_node_in_standby_starts_elsewhere_once_the_edit
     assert_eq!((lab.holders("db"), in_sync(&lab)), (vec![], "n2".into()));
     lab.copies.edited_on = Some(2);
     lab.pass(20_000);
-    assert_eq!((lab.holders("db"), lab.copies.of(1).number), (vec![1], 1));
+    assert_eq!((lab.holders("db"), lab.copies.of(3).number), (vec![3], 1));
 }
 
 #[test]
