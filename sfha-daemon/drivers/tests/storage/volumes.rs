@@ -301,7 +301,8 @@ fn a_copy_is_never_easier_to_read_than_its_original() {
 
     // A node that is stricter than the original does not shut the others out by taking over.
     first.host.sh("chmod 755 /srv");
-    wait_for(0, || second.host.attempt(&format!("grep -q '\"/srv\":[^}}]*\"mode\":493' {TOP}/state.json")).0);
+    let has_heard = format!("grep -q '\"/srv\":[^}}]*\"mode\":493' {TOP}/state.json");
+    wait_for((Done, 0), || (second.follow(), second.host.attempt(&has_heard).0));
     second.take_over_from(&first);
     first.take_over_from(&second);
 
