@@ -24,7 +24,8 @@ project /srv/fixed/stuck ./files 'spare: {image: base, container_name: stuck-spa
 project /srv/large /media/films
 project /srv/private/secret ./files
 project /srv/wiki ./files
-chattr +i /srv/fixed
+# As `chattr +i`, which these nodes lack.
+perl -e 'open IT, "/srv/fixed"; ioctl IT, 0x80086601, $it = pack "Q" or die $!; ioctl IT, 0x40086602, $it = pack "Q", 16 | unpack "L", $it or die $!'
 docker run --detach --rm --name passing --stop-timeout 0 --volume /srv/wiki/files:/data base busybox sleep 1d
 "#;
 
