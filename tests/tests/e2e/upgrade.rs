@@ -171,7 +171,7 @@ fn mixed_cluster(folder: &Path) -> Cluster {
 }
 
 #[test]
-fn each_version_joins_the_other_and_the_doctor_reads_the_clocks_of_both() {
+fn each_version_joins_the_other_and_the_doctor_reads_the_clocks_afterwards() {
     let folder = tempfile::tempdir().unwrap();
     let cluster = old_nodes("mixed-join", folder.path());
     upgrade(cluster.node(1));
@@ -189,6 +189,8 @@ fn each_version_joins_the_other_and_the_doctor_reads_the_clocks_of_both() {
     upgrade(cluster.node(0));
     cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     cluster.wait_path(1, 2, "direct", MAX_WAIT).unwrap();
+    upgrade(cluster.node(2));
+    cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
     let doctor = |environment: &str| {
         cluster.node(1).sh(&format!("{environment} sfha --lang en doctor || true")).unwrap()
     };

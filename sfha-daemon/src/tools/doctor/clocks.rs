@@ -1,11 +1,8 @@
 //! Compares the clocks of the other nodes with this one's. That takes this node's key, which only root can read.
 
-use std::net::SocketAddr;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use reqwest::header::DATE;
-use sfha_carriers::client::http_client;
 use tokio::time::Instant;
 
 use crate::clock::unix_now;
@@ -30,18 +27,5 @@ pub async fn offsets(here: &Node) -> Vec<(String, i64)> {
 
 async fn clock(server: &Server, key: &PrivateKey) -> Option<i64> {
     let deadline = Instant::now() + ANSWER_TIMEOUT;
-    match server.open(key, deadline).await.ok()?.clock(deadline).await {
-        Ok(clock) => Some(clock),
-        Err(_) => date_of_refusal(server.address).await,
-    }
-}
-
-/// The daemon of 0.5.0 does not know the request for its clock. It only tells the time in the `Date` header with which
-/// it refuses HTTP (RFC 9110 § 6.6.1).
-async fn date_of_refusal(daemon: SocketAddr) -> Option<i64> {
-    // Without certificates, which take time to read.
-    let client = http_client().tls_certs_only(Vec::new()).timeout(ANSWER_TIMEOUT).build().ok()?;
-    let refusal = client.head(format!("http://{daemon}/")).send().await.ok()?;
-    let date = jiff::fmt::rfc2822::parse(refusal.headers().get(DATE)?.to_str().ok()?).ok()?;
-    Some(date.timestamp().as_second())
+    server.open(key, deadline).await.ok()?.clock(deadline).await.ok()
 }
