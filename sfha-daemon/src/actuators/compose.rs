@@ -274,6 +274,7 @@ impl Project {
             approval_file: Some(self.approval_file(name, files)),
             hosts_file: file_in_volume("sfha-unreplicated", name, files),
             record_file: file_in_volume("sfha-containers", name, files),
+            readable_file: file_in_volume("sfha-last-project", name, files),
             own_volume: service.volume().map(|_| [HOME, name, "live"].iter().collect()),
             local_data: service.local_data,
         };

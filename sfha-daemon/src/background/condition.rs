@@ -7,7 +7,7 @@ use std::time::Duration;
 use nix::sys::statvfs::{FsFlags, statvfs};
 use sfha_core::agreement::condition::Condition;
 use sfha_proto::mesh::{MeshStatus, PeerState};
-use sfha_proto::status::DiskFault;
+use sfha_proto::status::{DiskFault, ServiceState, ServiceStatus};
 use tokio::sync::watch;
 use tracing::info;
 
@@ -47,6 +47,18 @@ pub async fn report(
         };
         let Findings { lacks, local_data, missing_ties, reports, foreign } = projects.borrow().clone();
         for name in foreign {
+            // An owner who starts a failed project has repaired it. What a failed stop has left is never confirmed here.
+            let is_down = |it: &ServiceStatus| {
+                it.name == name
+                    && it.state == ServiceState::Failed
+                    && it.remains.is_empty()
+                    && it.standby_unit.is_none()
+            };
+            let status = Arc::clone(&core.watch_status().borrow());
+            if status.services.iter().any(is_down) && !status.is_maintained(&name) {
+                // It is refused without quorum.
+                let _ = core.clean_up(name.clone()).await;
+            }
             core.found_running(name).await;
         }
         let with_owner =

@@ -307,6 +307,14 @@ fn files_never_meet_an_older_image_and_go_back_with_theirs_on_debian_13() {
     home.run("sh /root/tools publish 4; sfha service restart site");
     home.wait("version 4", || versions(&home) == "1 2 4 ");
     home.has_no_failure();
+
+    // The owner repairs a project that has failed, and starts it by habit.
+    home.run("cd /srv/site; cp compose.yaml good; sed -i 's/{image/{user: typo, image/' compose.yaml");
+    home.run("! sfha service restart site");
+    home.wait_for(home.holder, "sfha status | grep 'site can be edited'");
+    home.run("cd /srv/site; cp good compose.yaml; docker compose up --detach");
+    home.wait_problems("site", &[]);
+    home.wait_served();
 }
 
 /// The job has always failed, and the second one only succeeds once.
@@ -335,11 +343,14 @@ fn one_broken_container_stops_no_other_on_debian_13() {
         1,
         "grep '\"has_lasted\":true' /var/lib/sfha-volumes/site/snapshots/*/sfha-containers.json",
     );
+    // The power fails in the middle of an edit.
+    home.run("cp /srv/site/compose.yaml /srv/site/good; echo '  typo: [' >>/srv/site/compose.yaml");
+    home.wait_copied("site");
     home.cut_power();
     home.wait_problems("site", &["job failed", "once failed", "side not-started", "unused stopped"]);
     home.wait_served();
     let start = home.start_of("web");
-    home.run("systemctl stop other");
+    home.run("systemctl stop other; cp /srv/site/good /srv/site/compose.yaml");
     home.wait_problems("site", &usual);
 
     // A prune removes what has ended.

@@ -73,7 +73,7 @@ pub struct Token {
     pub signature: String,
     /// First 8 hexadecimal digits of the SHA-256 of the fields above.
     pub checksum: String,
-    /// Always true: the initiator's daemon authenticates itself. Without it, a joining node of 0.5.0 would accept any
+    /// Always true: the initiator's daemon authenticates itself. Without it, an older joining node would accept any
     /// server. The checksum leaves it out.
     #[serde(default)]
     pub channel: bool,

@@ -73,6 +73,8 @@ pub struct Settings {
     pub hosts_file: Option<PathBuf>,
     /// For a project with a volume, the file of its [record](super::record).
     pub record_file: Option<PathBuf>,
+    /// For a project with a volume, the file that has the last version that Compose could read.
+    pub readable_file: Option<PathBuf>,
     /// The folder `live` of its volume, unless that volume is another service's.
     pub own_volume: Option<PathBuf>,
     #[serde(default)]

@@ -113,6 +113,7 @@ impl Project {
         self.provide_networks(&model, true).await?;
         version::use_fetched(&mut model).await?;
         let places = Mutex::new(Places::at_start(self, &written, info, &settings.replicated).await?);
+        recall::keep_readable(&written, settings).await;
         Ok(Prepared { written, model, surroundings, places })
     }
 
@@ -124,7 +125,8 @@ impl Project {
         let written = match model {
             // The owner has deleted the project's files, too.
             Err(_) if record.is_removed() => Model::without_services(&record.project, &self.folder),
-            model => model?,
+            Err(error) => self.last_readable(settings.as_ref(), &error).ok_or(error)?,
+            Ok(model) => model,
         };
         let settings = settings.unwrap_or_else(|| Settings {
             start_timeout: plan::start_timeout(&written),

@@ -15,6 +15,8 @@ use crate::io::docker::{self, Container, Health, Phase};
 pub struct Watched {
     pub container: Container,
     pub supervision: Supervision,
+    /// Its owner has started it while its data was absent. It only sees that data after a restart.
+    pub misses_data: bool,
     /// sfha has run its check with success, ahead of Docker.
     has_passed_early: bool,
     /// sfha itself has asked it to stop since its last start.
@@ -29,6 +31,7 @@ impl Watched {
         Self {
             container,
             supervision,
+            misses_data: false,
             has_passed_early: false,
             is_stopped_by_sfha: false,
             network_owner: None,
@@ -123,7 +126,7 @@ impl Watched {
 
     /// Whether the container whose network this one shares has restarted. That container gets a new network, and
     /// Docker leaves this one in the old network, without any interface.
-    pub async fn has_lost_network(&mut self) -> bool {
+    pub async fn notice_lost_network(&mut self) -> bool {
         let name = self.container.host_config.network_mode.strip_prefix("container:");
         let Some(name) = name.filter(|_| matches!(self.supervision.life, Life::Running { .. })) else {
             return false;

@@ -41,7 +41,7 @@ impl Rights {
         }
     }
 
-    /// These rights, with the numbers that an owner and a group of the same names have in the `original`. If 0.5.0
+    /// These rights, with the numbers that an owner and a group of the same names have in the `original`. If an older release
     /// has recorded the original, the owners count as the same: its copies must still take over during an upgrade.
     fn numbered_as(&self, original: &Self) -> Self {
         let is_same =

@@ -159,7 +159,7 @@ pub struct Rights {
     pub mode: u32,
     pub acl: Vec<u8>,
     /// The names of `user` and `group`, which may have other numbers on another node. The number stands for a
-    /// missing name. 0.5.0 records none.
+    /// missing name. An older release records none.
     #[serde(default)]
     pub names: [Option<String>; 2],
 }

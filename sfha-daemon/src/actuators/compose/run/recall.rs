@@ -5,17 +5,41 @@ use std::{fs, io};
 use anyhow::{Context as _, Result};
 use sfha_drivers::volume::RESTORE_MARK;
 use sfha_proto::status::ProjectFailure;
+use tracing::warn;
 
+use super::super::model::{Model, Unread};
 use super::super::notes::{Note, Settings};
 use super::super::record::{Ran, Record};
 use super::super::{Project, Version, boot_id, local_image, mounts};
 use super::Run;
 use super::launch::Slot;
+use crate::storage::files;
 
 /// An operator's request for a start counts for this long. It also reaches nodes on which the project does not start.
 const ASKED_MS: i64 = 15 * 60 * 1000;
 
+/// Keeps the version that is about to run in the project's volume.
+pub async fn keep_readable(written: &Model, settings: &Settings) {
+    let Some(file) = settings.readable_file.clone().filter(|_| written.services().next().is_some()) else {
+        return;
+    };
+    let text = serde_json::to_vec(written).unwrap_or_default();
+    if let Err(failure) = files::off_loop(move || files::write_if_changed(&file, &text, 0o600)).await {
+        warn!(%failure, "cannot keep the version of the project that runs");
+    }
+}
+
 impl Project {
+    /// The version that ran last, if Compose cannot read the project's files, as in the middle of an edit. A plain server
+    /// would boot without reading them. An operator who asks for a start gets the error instead.
+    pub(super) fn last_readable(&self, settings: Option<&Settings>, error: &anyhow::Error) -> Option<Model> {
+        let applies = error.downcast_ref() == Some(&Unread::Invalid) && self.asked().is_none();
+        let file = settings?.readable_file.as_ref().filter(|_| applies)?;
+        let model: Model = serde_json::from_slice(&fs::read(file).ok()?).ok()?;
+        warn!("Compose cannot read the project's files: the version that ran last starts");
+        Some(model.in_place_of(None))
+    }
+
     /// Before its first run, a volume has no record, and this node knows which containers the owner had stopped.
     pub(super) fn record(&self, settings: Option<&Settings>) -> Result<Record> {
         let own: Record = self.noted(Note::Record).unwrap_or_default();

@@ -90,8 +90,10 @@ impl Run<'_> {
                 && self.is_owners(&container).await
             {
                 self.owner.notice_container(&container, self.project.has_created(&container));
-                self.slots.insert(container.service().to_owned(), Slot::Launched);
-                self.watch(container.clone()).await;
+                let slot = self.slots.insert(container.service().to_owned(), Slot::Launched);
+                let misses_data =
+                    matches!(slot, Some(Slot::Waiting(Standing::Lacking(ContainerProblem::NoData), _)));
+                self.watch(container.clone()).await.misses_data = misses_data;
             }
             if let Some(watched) = self.watched.iter_mut().find(|it| it.container.id == container.id)
                 && watched.update(container, is_early).await.context(ProjectFailure::NoDocker)?
@@ -123,6 +125,9 @@ impl Run<'_> {
         match (self.slots.get(service), worst.max_by_key(Standing::weight)) {
             (Some(Slot::Waiting(standing, _)), _) => standing.clone(),
             (Some(Slot::Stopped), _) => Standing::Left(ContainerProblem::Stopped),
+            (_, Some(Standing::Runs)) if own().any(|it| it.misses_data) => {
+                Standing::Lacking(ContainerProblem::NoData)
+            }
             (_, Some(standing)) => standing,
             (Some(Slot::Launched), None) => Standing::Left(ContainerProblem::Removed),
             (Some(Slot::Empty) | None, None) => Standing::Done,
@@ -140,8 +145,13 @@ impl Run<'_> {
     async fn restart_due(&mut self) -> Result<()> {
         let is_early = self.is_early();
         for index in 0..self.watched.len() {
+            let Watched { container, misses_data, .. } = &self.watched[index];
+            let has_got_data = *misses_data && !self.lacks(container.service()).await;
             let watched = &mut self.watched[index];
-            if !watched.supervision.is_restart_due(Instant::now()) && !watched.has_lost_network().await {
+            watched.misses_data &= !has_got_data;
+            let is_due = (has_got_data && matches!(watched.supervision.life, Life::Running { .. }))
+                || watched.supervision.is_restart_due(Instant::now());
+            if !is_due && !watched.notice_lost_network().await {
                 continue;
             }
             let container = &self.watched[index].container;
