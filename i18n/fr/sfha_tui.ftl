@@ -3962,7 +3962,7 @@ done-released = Le dernier primaire tourne en serveur autonome. Les réplicas so
 concern-releasing = { $name } a été retiré, mais ses données ne sont pas encore restituées sur { $nodes }.
 releasing-failed = Sur { $node } : { $problem }. Le cluster continue d’essayer.
 done-resumed = Le projet tourne désormais sur { $node } sans sfha, avec ses propres règles de redémarrage.
-released-anonymous = Les fichiers d’un volume anonyme sont dans le volume Docker { $name } ({ $folder }). Le fichier Compose ne le nomme pas : un nouveau conteneur démarrerait sans eux. Avant « docker compose down » ou un démarrage sur un autre nœud, déclarez-le dans ce fichier avec « name: { $name } », et montez-le à la place du volume anonyme.
+released-anonymous = Les fichiers d’un volume anonyme sont dans le volume Docker { $name } ({ $folder }). Le fichier Compose ne le nomme pas : un nouveau conteneur démarrerait sans eux. Avant « docker compose down » ou un démarrage sur un autre nœud, déclarez-le dans ce fichier avec le nom { $name } (clé « name »), et montez-le à la place du volume anonyme.
 released-start = L’application est arrêtée. Pour la démarrer sans sfha, tapez sur { $node ->
         [no-value] son dernier primaire
        *[other] { $node }

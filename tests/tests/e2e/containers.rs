@@ -207,7 +207,7 @@ fn check_compose(debian: Debian) {
     other.sh("cd /srv/mail/wiki; docker-compose up --detach; chmod 777 /srv/wiki").unwrap();
     let add = ["service", "add", "wiki", "compose:/srv/wiki", "--only", &other.name(), "--lang", "en"];
     let added = cluster.sfha(second, &add).unwrap();
-    let warnings = ["start without it: /root", "other than root can change /srv/wiki"];
+    let warnings = ["wait for that node after a failure: /root", "other than root can change /srv/wiki"];
     assert!(added.success() && warnings.iter().all(|it| added.stderr.contains(it)), "{added:#?}");
     wait_writes(&cluster, second);
     stays("the project", Duration::from_secs(1), || ran_on(&cluster) == [first, second].repeat(3));

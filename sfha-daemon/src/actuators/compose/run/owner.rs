@@ -21,6 +21,9 @@ use crate::io::docker::{self, Container, Health, Info};
 /// A tool is done with a project once it has changed no container for this long.
 const QUIET_TIME: Duration = Duration::from_secs(3);
 
+/// The same if a container has yet to pass its health check, for which the tool may wait. Docker checks after 30 s by default.
+const FIRST_CHECK_TIME: Duration = Duration::from_secs(35);
+
 /// A container that is down for longer is not just being replaced.
 const REPLACEMENT_MS: i64 = 10_000;
 
@@ -106,10 +109,13 @@ async fn bring_in(all: &[Fresh], info: &Info) -> Result<()> {
 impl Run<'_> {
     /// Reads the project again once the owner's tool is done with it.
     pub(super) async fn follow_owner(&mut self) {
-        let is_awaited =
-            |it: &Container| it.has_never_run() || (it.state.running && it.health() == Health::Starting);
-        let is_busy = self.watched.iter().any(|it| is_awaited(&it.container));
-        let patience = if is_busy { self.settings.start_timeout } else { QUIET_TIME };
+        let time_for = |it: &Container| match () {
+            // Compose starts it once those that it depends on are up.
+            () if it.has_never_run() => self.settings.start_timeout,
+            () if it.state.running && it.health() == Health::Starting => FIRST_CHECK_TIME,
+            () => QUIET_TIME,
+        };
+        let patience = self.watched.iter().map(|it| time_for(&it.container)).max().unwrap_or(QUIET_TIME);
         if self.owner.changed.take_if(|it| it.elapsed() >= patience).is_some()
             && let Err(error) = self.read_again().await
         {
