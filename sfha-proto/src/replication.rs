@@ -179,7 +179,7 @@ codes! {
         FolderChanged = "folder-changed",
         /// A parent of a replicated folder would let in users whom the original's parent keeps out, so this node does not
         /// show the files. The code is followed by a colon, that parent and the rights that it needs, as in
-        /// `open-parent: /home/anna (anna:anna 700)`.
+        /// `open-parent: /srv/anna (anna:anna 700)`.
         OpenParent = "open-parent",
         /// A disk has no room to turn the files of a volume into plain folders. The code is followed by a colon, the
         /// folder and the missing space, as in `no-room: /srv/wiki (+120M)`.
