@@ -1,5 +1,5 @@
 //! What a node had at a path before the volume took its place. It is kept as `*.sfha-old-DATE` on the
-//! [shelf](super::shelf), and gets no more writes:
+//! [shelf], and gets no more writes:
 //!
 //! | who else uses the folder | what happens |
 //! |---|---|
