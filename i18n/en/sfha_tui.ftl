@@ -78,9 +78,12 @@ service-container = { $problem ->
         [waiting] container { $name } waits for another container
         [no-data] container { $name } waits for its files
         [no-image] container { $name } waits for the image that last wrote its files
+        [emptied] a Docker volume was emptied while container { $name } waited
        *[unhealthy] container { $name } is unhealthy
     }
 service-containers-stopped = to start it, use Docker or “sfha service restart { $name }”
+service-containers-emptied = restore a snapshot from “sfha volume list”, or run “docker compose up” to start { $name } without those files
+service-containers-no-image = “sfha service logs { $name }” names the image; load it on a node, or restore a snapshot of another version
 service-containers-removed = if the project is gone for good, run “sfha service remove { $name }”
 project-no-symlink = this path has to be a symbolic link to
 project-data-elsewhere = this folder is not replicated; sfha service set --local-data starts without its files, which are on

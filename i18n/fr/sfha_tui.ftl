@@ -80,9 +80,12 @@ service-container = { $problem ->
         [waiting] conteneur { $name } en attente d’un autre conteneur
         [no-data] conteneur { $name } en attente de ses fichiers
         [no-image] conteneur { $name } en attente de l’image qui a écrit ses fichiers en dernier
+        [emptied] volume Docker vidé pendant l’attente du conteneur { $name }
        *[unhealthy] contrôle de santé du conteneur { $name } en échec
     }
 service-containers-stopped = pour le démarrer, utilisez Docker ou « sfha service restart { $name } »
+service-containers-emptied = restaurez un instantané de « sfha volume list », ou lancez « docker compose up » pour démarrer { $name } sans ces fichiers
+service-containers-no-image = « sfha service logs { $name } » indique l’image ; chargez-la sur un nœud, ou restaurez un instantané d’une autre version
 service-containers-removed = si le projet est abandonné, lancez « sfha service remove { $name } »
 project-no-symlink = ce chemin doit être un lien symbolique vers
 project-data-elsewhere = ce dossier n’est pas répliqué ; sfha service set --local-data démarre sans ses fichiers, qui sont sur

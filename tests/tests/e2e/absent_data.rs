@@ -19,7 +19,7 @@ fn mount() -> String {
 const PHOTOS: [(&str, &str); 5] = [
     ("player", "volumes: ['/mnt/films/new:/films:ro']"),
     ("uploader", "volumes: ['/mnt/uploads:/uploads']"),
-    ("browser", "volumes: ['/media:/media:ro']"),
+    ("browser", "volumes: ['/media:/media:ro', 'marks:/marks']"),
     ("monitor", "volumes: ['/var/lib/docker:/a:ro', '/etc/machine-id:/b:ro', '/var/log:/c', /notes]"),
     ("extra", "profiles: [more]"),
 ];
@@ -112,6 +112,7 @@ impl Scene {
             "cd /srv/wiki; docker-compose up --detach; docker exec wiki_wiki_1 sh -c 'echo kept >/pages/a'",
         );
         self.run(0, "docker exec photos_monitor_1 sh -c 'echo noted >/notes/a'");
+        self.run(0, "docker exec photos_browser_1 sh -c 'echo marked >/marks/a'");
         self.run(0, "sfha service add wiki compose:/srv/wiki --only node1,node2 --yes");
         self.run(
             0,
@@ -131,6 +132,22 @@ impl Scene {
         self.wait_running(1, "extra monitor", "browser player uploader wiki");
         self.says(2, "sfha resources", "/media/usb/.sfha-accept");
         self.run(1, "touch /mnt/uploads/.sfha-accept; mkdir -p /disk/new; touch /disk/new/a; mount --bind /disk /mnt/films");
+        self.wait_running(1, "extra monitor player uploader", "browser wiki");
+    }
+
+    fn a_prune_does_not_make_a_waiting_container_start_empty(&self) {
+        let folder = "var/lib/docker/volumes/photos_marks/_data";
+        self.run(1, &format!("docker volume prune --force; test ! -e /{folder}/a"));
+        self.wait_running(1, "extra monitor player uploader", "wiki");
+        self.run(1, "touch /media/usb/.sfha-accept; sfha service restart photos || true");
+        self.wait("the status", || {
+            self.run(2, "sfha status").contains("emptied while container browser waited")
+        });
+        self.wait_running(1, "extra monitor player uploader", "wiki");
+        self.says(2, "sfha service logs photos", "photos_marks");
+
+        let kept = format!("$(ls /var/lib/sfha-volumes/photos/snapshots/*/{folder}/a | head -1)");
+        self.says(1, &format!("rm /media/usb/.sfha-accept; cp {kept} /{folder}; cat /{folder}/a"), "marked");
         self.wait_running(1, "extra monitor player uploader", "browser wiki");
     }
 
@@ -205,7 +222,7 @@ fn no_container_starts_without_its_data() {
         0,
         &format!("{}; mkdir /mnt/films/new; touch /mnt/films/new/a /media/usb/b /media/readme", mount()),
     );
-    scene.write(0, "/srv/photos", &PHOTOS, "");
+    scene.write(0, "/srv/photos", &PHOTOS, "volumes: {marks: {}}");
     for node in [0, 1] {
         scene.write(node, "/srv/wiki", &[("wiki", "volumes: ['pages:/pages']")], "volumes: {pages: {}}");
     }
@@ -213,6 +230,7 @@ fn no_container_starts_without_its_data() {
     scene.a_server_without_the_data_is_not_ready();
     scene.a_smaller_spare_is_not_ready();
     scene.each_container_waits_for_its_own_data();
+    scene.a_prune_does_not_make_a_waiting_container_start_empty();
     scene.the_projects_return_to_their_data();
     scene.a_removal_names_the_anonymous_volume();
     scene.a_cold_start_waits_even_without_a_record();

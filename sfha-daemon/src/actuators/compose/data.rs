@@ -167,6 +167,29 @@ pub async fn fresh_volumes(
     Ok(stores(model, info, replicated).await?.into_iter().filter_map(fresh).collect())
 }
 
+/// The replicated folder of a Docker volume. Docker may have another `data-root` on the node where it was imported.
+pub fn replicated_volume<'a>(name: &str, replicated: &'a [String]) -> Option<&'a String> {
+    replicated.iter().find(|it| it.ends_with(&format!("/volumes/{name}/_data")))
+}
+
+/// The replicated Docker volumes of a service, each with whether it has files.
+pub async fn filled_volumes(model: &Model, service: &str, replicated: &[String]) -> BTreeMap<String, bool> {
+    let mut all = BTreeMap::new();
+    for key in list(&model.service(service)["volumes"]).filter_map(|it| Mount::read(it)?.source) {
+        let name = model.volume_name(key);
+        if let Some(folder) = replicated_volume(&name, replicated) {
+            all.insert(name, !is_empty(folder.clone()).await);
+        }
+    }
+    all
+}
+
+/// Whether a folder has no entry, or cannot be read.
+pub async fn is_empty(folder: String) -> bool {
+    let has_entry = || fs::read_dir(folder).is_ok_and(|mut it| it.next().is_some());
+    matches!(tokio::task::spawn_blocking(has_entry).await, Ok(false))
+}
+
 /// Whether a path belongs to the node, so that it is neither copied nor missed. `docker_root` is Docker's folder.
 pub fn is_of_node(path: &str, docker_root: &str) -> bool {
     let path = Path::new(path);

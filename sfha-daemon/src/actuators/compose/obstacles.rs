@@ -109,7 +109,7 @@ impl Candidate<'_> {
         for (key, volume) in self.model.section("volumes") {
             let name = self.model.volume_name(key);
             let is_replicated = is_inside(&self.info.folder_of_volume(&name), self.replicated)
-                || self.replicated.iter().any(|it| it.ends_with(&format!("/volumes/{name}/_data")));
+                || data::replicated_volume(&name, self.replicated).is_some();
             if volume["external"] == true && !is_replicated && docker::volume(&name).await?.is_none() {
                 return Ok(Some((Obstacle::NoVolume, name)));
             }

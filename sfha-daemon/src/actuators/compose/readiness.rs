@@ -137,11 +137,6 @@ async fn watch_containers(state: &ClusterState, started: &[&String], findings: &
     }
 }
 
-async fn is_empty(folder: String) -> bool {
-    let has_entry = || std::fs::read_dir(folder).is_ok_and(|mut it| it.next().is_some());
-    matches!(tokio::task::spawn_blocking(has_entry).await, Ok(false))
-}
-
 impl Watcher {
     async fn look(
         &mut self,
@@ -175,7 +170,7 @@ impl Watcher {
         let model = match self.read.as_ref().map(|it| &it.model) {
             Some(Ok(model)) => model,
             // The project's files only arrive with the first copy of the volume.
-            Some(Err(_)) if files.volume.is_some() && is_empty(project.folder.clone()).await => {
+            Some(Err(_)) if files.volume.is_some() && data::is_empty(project.folder.clone()).await => {
                 return Ok(Some((Obstacle::NotInSync, None)));
             }
             Some(Err(Unread::NoCompose)) => return Ok(Some((Obstacle::NoProject, None))),

@@ -157,6 +157,7 @@ impl Project {
             slots: BTreeMap::new(),
             watched: Vec::new(),
             owner: owner::Traces::default(),
+            logged: BTreeSet::new(),
             passed: self.noted(Note::Passed).unwrap_or_default(),
             report: Report::default(),
             published: None,
@@ -201,6 +202,8 @@ struct Run<'a> {
     slots: BTreeMap<String, Slot>,
     watched: Vec<Watched>,
     owner: owner::Traces,
+    /// The missing images and emptied Docker volumes that the log has named.
+    logged: BTreeSet<String>,
     passed: BTreeSet<String>,
     /// As they were noted last.
     report: Report,

@@ -30,7 +30,11 @@ pub fn reason(text: &str) -> String {
 pub fn remedy(service: &ServiceStatus) -> Option<String> {
     let name = service.name.as_str();
     let has = |problem| service.container_problems.values().any(|it| *it == problem);
-    if has(ContainerProblem::Stopped) {
+    if has(ContainerProblem::Emptied) {
+        Some(t!("service-containers-emptied", name = name))
+    } else if has(ContainerProblem::NoImage) {
+        Some(t!("service-containers-no-image", name = name))
+    } else if has(ContainerProblem::Stopped) {
         Some(t!("service-containers-stopped", name = name))
     } else {
         has(ContainerProblem::Removed).then(|| t!("service-containers-removed", name = name))

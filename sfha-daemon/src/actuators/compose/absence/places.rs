@@ -203,9 +203,9 @@ impl Places {
         let (mut all, mut left) =
             (Vec::new(), Vec::from_iter(self.of(service).map(|(key, it)| (key.clone(), it.clone()))));
         while let Some((key, place)) = left.pop() {
-            // Docker may have another `data-root` here.
-            let is_replicated = |it: &String| it.ends_with(&format!("/volumes/{key}/_data"));
-            if is_inside(&place.path, &terms.replicated) || terms.replicated.iter().any(is_replicated) {
+            if is_inside(&place.path, &terms.replicated)
+                || data::replicated_volume(&key, &terms.replicated).is_some()
+            {
                 continue;
             }
             let (mut sight, inner) = self.looks.at(&place.path).await.map(|it| (it.sight, it.inner)).unzip();

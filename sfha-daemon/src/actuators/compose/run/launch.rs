@@ -13,9 +13,10 @@ use tracing::{info, warn};
 use super::super::record::{Choice, Offer, Ran};
 use super::super::standing::{self, Dependency, Standing};
 use super::super::supervision::Observation;
-use super::super::{local_image, plan, reason};
+use super::super::{data, local_image, plan, reason};
 use super::Run;
-use crate::io::docker::{Container, images};
+use crate::io::docker::Container;
+use crate::io::docker::images::{self, Image};
 
 /// How often a service that lacks its data or its image looks for them.
 pub const LACK_INTERVAL: Duration = Duration::from_secs(1);
@@ -68,7 +69,16 @@ impl Run<'_> {
                 dependencies.push(Dependency { need, standing, is_met });
             }
             let lacking = |problem| Slot::Waiting(Standing::Lacking(problem), Instant::now() + LACK_INTERVAL);
+            let volumes =
+                data::filled_volumes(&self.prepared.model, service, &self.settings.replicated).await;
+            let emptied = self.book.lock().await.record.emptied(service, &volumes).cloned();
             let slot = match standing::wait(&dependencies, self.served.contains(service), self.is_late()) {
+                _ if let Some(volume) = emptied => {
+                    if self.logged.insert(volume.clone()) {
+                        warn!(service, volume, "a Docker volume was emptied while its container waited");
+                    }
+                    lacking(ContainerProblem::Emptied)
+                }
                 Some(standing) => Slot::Waiting(standing, Instant::now()),
                 None if self.lacks(service).await => lacking(ContainerProblem::NoData),
                 None if !self.provide_image(service).await.context(ProjectFailure::NoDocker)? => {
@@ -79,6 +89,7 @@ impl Run<'_> {
                     continue;
                 }
             };
+            self.book.lock().await.record.hold_back(service, &volumes);
             self.slots.insert(service.to_owned(), slot);
         }
         if batch.is_empty() {
@@ -163,7 +174,19 @@ impl Run<'_> {
         let offer = Offer { name: &name, named: named.as_ref(), has_last: last.is_some(), is_asked };
         let next = match (ran, last) {
             (Some(ran), last) if ran.choose(&offer) == Choice::Last => {
-                let Some(image) = last else { return Ok(false) };
+                let Some(image) = last else {
+                    if self.logged.insert(ran.image.id.clone()) {
+                        let Ran { name, image: Image { id, digests, .. }, .. } = &ran;
+                        warn!(
+                            service,
+                            name,
+                            id,
+                            ?digests,
+                            "waiting for the image that has last written the files"
+                        );
+                    }
+                    return Ok(false);
+                };
                 info!(service, name, id = image.id, "starting the image that has last written the files");
                 let is_shared = record.images.values().any(|it| it.name == name && !it.image.is_same(&image))
                     || images::has_users_outside(&named.unwrap_or_default().id, &record.project).await?;

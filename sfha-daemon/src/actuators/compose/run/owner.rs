@@ -169,7 +169,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Records the services of which the owner has stopped or removed all containers.
+    /// Records the services of which the owner has stopped or removed all containers, and that others have ceased to wait.
     pub(super) async fn record_stops(&mut self) {
         let (now, mut book) = (jiff::Timestamp::now().as_millisecond(), self.book.lock().await);
         let mut earlier = std::mem::take(&mut book.record.stops);
@@ -189,6 +189,7 @@ impl Run<'_> {
                 book.record.stops.insert(service.clone(), Stop { is_removed, has_lasted, ..stop });
             }
         }
+        book.record.awaited.retain(|service, _| matches!(self.slots.get(service), Some(Slot::Waiting(..))));
         book.save().await;
     }
 }

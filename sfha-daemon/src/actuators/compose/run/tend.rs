@@ -91,8 +91,8 @@ impl Run<'_> {
             {
                 self.owner.notice_container(&container, self.project.has_created(&container));
                 let slot = self.slots.insert(container.service().to_owned(), Slot::Launched);
-                let misses_data =
-                    matches!(slot, Some(Slot::Waiting(Standing::Lacking(ContainerProblem::NoData), _)));
+                let misses_data = matches!(slot, Some(Slot::Waiting(Standing::Lacking(_), _)))
+                    && self.lacks(container.service()).await;
                 self.watch(container.clone()).await.misses_data = misses_data;
             }
             if let Some(watched) = self.watched.iter_mut().find(|it| it.container.id == container.id)
