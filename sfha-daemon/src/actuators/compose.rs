@@ -276,6 +276,7 @@ impl Project {
             record_file: file_in_volume("sfha-containers", name, files),
             readable_file: file_in_volume("sfha-last-project", name, files),
             own_volume: service.volume().map(|_| [HOME, name, "live"].iter().collect()),
+            own_folders: service.replicated_folders().to_vec(),
             local_data: service.local_data,
         };
         self.note(Note::Settings, &settings);

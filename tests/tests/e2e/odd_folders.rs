@@ -24,8 +24,12 @@ project /srv/fixed/stuck ./files 'spare: {image: base, container_name: stuck-spa
 project /srv/large /media/films
 project /srv/private/secret ./files
 project /srv/wiki ./files
-# As `chattr +i`, which these nodes lack.
-perl -e 'open IT, "/srv/fixed"; ioctl IT, 0x80086601, $it = pack "Q" or die $!; ioctl IT, 0x40086602, $it = pack "Q", 16 | unpack "L", $it or die $!'
+# As `chattr +i` and `chattr -i`, which these nodes lack.
+cat >/root/lock <<'END'
+open IT, shift; ioctl IT, 0x80086601, $it = pack "Q" or die $!;
+ioctl IT, 0x40086602, $it = pack "Q", shift() << 4 | ~16 & unpack "L", $it or die $!;
+END
+perl /root/lock /srv/fixed 1
 docker run --detach --rm --name passing --stop-timeout 0 --volume /srv/wiki/files:/data base busybox sleep 1d
 "#;
 
@@ -72,6 +76,19 @@ fn each_project_is_protected_or_left_running_on_debian_13() {
     assert!(!saved.lines().any(|it| it.contains("sfha-old") && !it.ends_with('/')), "{saved}");
     run(0, "grep old /var/lib/sfha-originals/srv/wiki.sfha-old-*/note");
 
+    // A Docker volume is added later, and cannot be imported at first.
+    let edit = r"s|\['./files:/data'|&, 'more:/more'|; \$a volumes: {more: {}}";
+    run(0, &format!(r#"cd /srv/wiki; sed -i "{edit}" compose.yaml; sfha service restart wiki"#));
+    let more = run(0, "docker volume inspect --format '{{.Mountpoint}}' wiki_more").trim().to_owned();
+    run(0, &format!("echo first >{more}/note; perl /root/lock {more}/.. 1"));
+    println!("{}", run(0, &format!("sfha service set wiki --replicate {more} --yes || true")));
+    let has_failed = "journalctl -u sfha-volume@wiki | grep 'left for the next start'";
+    let write = format!("{has_failed} && docker exec wiki sh -c 'echo second >>/more/note'");
+    wait_until("the project on its plain folder", 2 * MAX_WAIT, || server.run(0, &write).is_ok())
+        .unwrap_or_else(|error| panic!("{error:#}\n{}", run(2, "sfha status")));
+    println!("{}", run(0, "sfha status"));
+    run(0, &format!("perl /root/lock {more}/.. 0; sfha service restart wiki; sfha status --wait 2m"));
+
     // The other server is away during the edit, and receives it while the service is still stopped.
     run(0, "sfha service stop wiki --yes");
     server.cluster.node(1).sync_disk().unwrap();
@@ -82,5 +99,8 @@ fn each_project_is_protected_or_left_running_on_debian_13() {
     server.cluster.boot_after_power_cut(1).unwrap();
     wait_until("the copy", 2 * MAX_WAIT, || in_sync().is_some_and(|it| it.len() == 2)).unwrap();
     run(0, "echo again >>/srv/wiki/note; sfha standby --yes; sfha service start wiki");
-    assert_eq!(run(1, "docker exec wiki busybox true; cat /srv/wiki/note"), "edited\nagain\n");
+    assert_eq!(
+        run(1, "cat /srv/wiki/note; docker exec wiki cat /more/note"),
+        "edited\nagain\nfirst\nsecond\n"
+    );
 }

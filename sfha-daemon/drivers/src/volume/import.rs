@@ -169,7 +169,7 @@ impl Writer<'_> {
         self.tidy_import()?;
         let left = self.lacking_folders();
         let may_stay =
-            |it: &String| folders::content(it).is_ok_and(|found| may_stay_plain(it, found, was_primary));
+            |it: &String| folders::content(it).is_ok_and(|found| may_stay_plain(found, was_primary));
         if left.is_empty() || !left.iter().all(may_stay) {
             return Err(error);
         }

@@ -13,6 +13,7 @@ use sfha_proto::status::ProjectFailure;
 
 use super::model::Model;
 use super::mounts::{self, Mount, Storage, is_inside, list, storage_of};
+use super::notes::Settings;
 use super::{Project, docker_root, local_image};
 use crate::io::docker::{self, Container, Info};
 
@@ -373,13 +374,15 @@ pub fn misplaced<'a>(stores: &[Store], replicated: &'a [String]) -> Option<&'a S
     })
 }
 
-/// Makes the project use the volumes whose folders replication has made. Fails if it would start without `replicated` data.
-pub async fn adopt_volumes(model: &mut Model, info: &Info, replicated: &[String]) -> io::Result<()> {
+/// Makes the project use the volumes whose folders replication has made. Fails if it would start without replicated data.
+pub async fn adopt_volumes(model: &mut Model, info: &Info, settings: &Settings) -> io::Result<()> {
+    let replicated = &settings.replicated;
     let (stores, table) = (stores(model, info, replicated).await?, mounts::table());
     // Docker 23 unmounts the folders of all volumes when it starts.
     let is_unmounted = |it: &&String| {
         it.ends_with("/_data")
             && !table.contains(&format!(" {} ", mounts::resolved(it).replace(' ', "\\040")))
+            && !settings.is_unimported(it)
     };
     if let Some(folder) = misplaced(&stores, replicated).or_else(|| replicated.iter().find(is_unmounted)) {
         return Err(io::Error::other(format!("{folder}: {}", ProjectFailure::NotMounted)));

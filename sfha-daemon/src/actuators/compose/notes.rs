@@ -77,8 +77,22 @@ pub struct Settings {
     pub readable_file: Option<PathBuf>,
     /// The folder `live` of its volume, unless that volume is another service's.
     pub own_volume: Option<PathBuf>,
+    /// The folders of that volume.
+    #[serde(default)]
+    pub own_folders: Vec<String>,
     #[serde(default)]
     pub local_data: bool,
+}
+
+impl Settings {
+    /// Whether a replicated folder is still a plain one, because its import has failed. The volume only lets the service
+    /// start like that on the node that has used the folder until then.
+    pub fn is_unimported(&self, folder: &String) -> bool {
+        let lacks = |live: &PathBuf| {
+            live.is_dir() && live.join(folder.trim_start_matches('/')).try_exists().is_ok_and(|has| !has)
+        };
+        self.own_folders.contains(folder) && self.own_volume.as_ref().is_some_and(lacks)
+    }
 }
 
 /// Tells the units of projects whether their services are in maintenance. Runs until the event loop has ended.

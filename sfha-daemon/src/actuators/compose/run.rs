@@ -108,7 +108,7 @@ impl Project {
             unreplicated::claim(file, &surroundings.links, &nix::unistd::gethostname()?.to_string_lossy())?;
         }
         let mut model = written.clone();
-        data::adopt_volumes(&mut model, info, &settings.replicated).await?;
+        data::adopt_volumes(&mut model, info, settings).await?;
         // A network that is still missing is ignored here, because Compose reports it.
         self.provide_networks(&model, true).await?;
         version::use_fetched(&mut model).await?;

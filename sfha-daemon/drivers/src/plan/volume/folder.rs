@@ -27,9 +27,9 @@ pub fn may_import(content: Content, is_new_project: bool) -> bool {
 }
 
 /// Whether the application may go on with a plain folder whose import into its existing volume has failed. It has used
-/// that folder until now if this node `was_primary`. A project does not start on a Docker volume that is not mounted.
-pub fn may_stay_plain(folder: &str, content: Content, was_primary: bool) -> bool {
-    was_primary && may_import(content, false) && !folder.ends_with("/_data")
+/// that folder until now if this node `was_primary`.
+pub fn may_stay_plain(content: Content, was_primary: bool) -> bool {
+    was_primary && may_import(content, false)
 }
 
 /// Returns the path from which the first import has to copy a folder, or `None` if the folder may start empty.
@@ -109,15 +109,14 @@ mod tests {
 
     #[test]
     fn only_the_last_primary_goes_on_with_a_folder_that_it_cannot_import() {
-        for (folder, content, was_primary, verdict) in [
-            ("/a", Files, true, true),
-            ("/a", Empty, true, true),
-            ("/a", Files, false, false),
-            ("/a", Absent, true, false),
-            ("/a", Volume, true, false),
-            ("/volumes/a/_data", Files, true, false),
+        for (content, was_primary, verdict) in [
+            (Files, true, true),
+            (Empty, true, true),
+            (Files, false, false),
+            (Absent, true, false),
+            (Volume, true, false),
         ] {
-            assert_eq!(may_stay_plain(folder, content, was_primary), verdict, "{folder} {content:?}");
+            assert_eq!(may_stay_plain(content, was_primary), verdict, "{content:?}");
         }
     }
 
