@@ -362,7 +362,9 @@ fn a_volume_and_a_database_lose_no_write_of_their_clients_in_an_upgrade() {
         sh(0, &format!("{wait}; sfha failover app --to {}; {wait}", server.name()));
         if server.index() == 0 && sh(1, "sfha --version") != sh(0, "sfha --version") {
             sh(0, "sfha service restart db --all-copies; mkdir /srv/more; touch /srv/more/file");
-            sh(0, "sfha --json service set app --replicate /srv/more --yes | grep node-outdated");
+            // Folders can be added from 0.5.0 on.
+            let refusal = if sh(1, "sfha --version").contains(" 0.4.") { "| grep node-outdated" } else { "" };
+            sh(0, &format!("sfha --json service set app --replicate /srv/more --yes {refusal}"));
         }
         writer.wait_written().unwrap();
         let before = confirmed();
