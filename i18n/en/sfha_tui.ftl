@@ -82,8 +82,8 @@ service-container = { $problem ->
        *[unhealthy] container { $name } is unhealthy
     }
 service-containers-stopped = to start it, use Docker or “sfha service restart { $name }”
-service-containers-emptied = restore a snapshot from “sfha volume list”, or run “docker compose up” to start { $name } without those files
-service-containers-no-image = “sfha service logs { $name }” names the image; load it on a node, or restore a snapshot of another version
+service-containers-emptied = “sfha service logs { $name }” names the snapshot to restore; to start without those files, run “docker compose up”
+service-containers-no-image = sfha is trying to fetch it; if no node or registry has it, load the image that “sfha service logs { $name }” names, or restore a snapshot of another version
 service-containers-removed = if the project is gone for good, run “sfha service remove { $name }”
 project-no-symlink = this path has to be a symbolic link to
 project-data-elsewhere = this folder is not replicated; sfha service set --local-data starts without its files, which are on
@@ -389,6 +389,7 @@ service-runs-unchecked = { $name } is running on { $node }. Its health check has
 service-runs-degraded = { $name } has started on { $node }, but { $why }. To see why: sfha service logs { $name }
 vip-runs = { $name } is active on { $node }.
 start-partly = { $name } only runs in part on { $node }: { $why }.
+start-fetching-image = { $name } waits for a container image, which sfha is trying to fetch from another node or from its registry.
 start-remedy-logs = To see why: sfha service logs { $name }
 start-failed = { $name } is configured, but does not start: { $why }.
 start-remedy-vip = { $problem ->

@@ -84,8 +84,8 @@ service-container = { $problem ->
        *[unhealthy] contrôle de santé du conteneur { $name } en échec
     }
 service-containers-stopped = pour le démarrer, utilisez Docker ou « sfha service restart { $name } »
-service-containers-emptied = restaurez un instantané de « sfha volume list », ou lancez « docker compose up » pour démarrer { $name } sans ces fichiers
-service-containers-no-image = « sfha service logs { $name } » indique l’image ; chargez-la sur un nœud, ou restaurez un instantané d’une autre version
+service-containers-emptied = « sfha service logs { $name } » indique l’instantané à restaurer ; pour démarrer sans ces fichiers, lancez « docker compose up »
+service-containers-no-image = sfha tente de la récupérer ; si aucun nœud ni registre ne l’a, chargez l’image qu’indique « sfha service logs { $name } », ou restaurez un instantané d’une autre version
 service-containers-removed = si le projet est abandonné, lancez « sfha service remove { $name } »
 project-no-symlink = ce chemin doit être un lien symbolique vers
 project-data-elsewhere = ce dossier n’est pas répliqué ; sfha service set --local-data démarre sans ses fichiers, qui sont sur
@@ -405,6 +405,7 @@ service-runs-unchecked = { $name } est actif sur { $node }. Son contrôle de san
 service-runs-degraded = { $name } a démarré sur { $node }, mais { $why }. Pour en voir la cause : sfha service logs { $name }
 vip-runs = { $name } est active sur { $node }.
 start-partly = { $name } ne tourne qu’en partie sur { $node } : { $why }.
+start-fetching-image = { $name } attend une image de conteneur, que sfha tente de récupérer sur un autre nœud ou dans son registre.
 start-remedy-logs = Pour en voir la cause : sfha service logs { $name }
 start-failed = { $name } figure dans la configuration, mais ne démarre pas : { $why }.
 start-remedy-vip = { $problem ->

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use sfha_core::config::ServiceKind;
-use sfha_proto::status::{ClusterStatus, Phase, ServiceState, ServiceStatus};
+use sfha_proto::status::{ClusterStatus, ContainerProblem, Phase, ServiceState, ServiceStatus};
 use tokio::time::{Instant, sleep};
 
 use super::Session;
@@ -24,6 +24,8 @@ const PROJECT_SETTLING_TIME: Duration = Duration::from_secs(2);
 const IDLE_TIMEOUT: Duration = Duration::from_secs(3);
 /// The longest start timeout of a service, and a margin.
 const START_TIMEOUT: Duration = Duration::from_secs(620);
+/// How long a missing container image may take to come from another node. sfha goes on fetching it after that.
+const IMAGE_TIMEOUT: Duration = Duration::from_secs(60);
 /// A longer wait is explained.
 pub const PROGRESS_DELAY: Duration = Duration::from_secs(1);
 
@@ -46,6 +48,14 @@ pub async fn wait(
         let service = status.services.iter().find(|it| it.name == name);
         let run = service.map(|it| (it.state.clone(), it.failures));
         running_since.take_if(|(seen, _)| *seen != run);
+        let lacks_image = service
+            .is_some_and(|it| it.container_problems.values().any(|it| *it == ContainerProblem::NoImage));
+        let start = match start {
+            Start::Failed { .. } if lacks_image && begun.elapsed() < IMAGE_TIMEOUT => {
+                Start::UnderWay(t!("start-fetching-image", name = name))
+            }
+            other => other,
+        };
         let is_over = match &start {
             Start::Active(_) | Start::Degraded(_) => {
                 tried = Instant::now();

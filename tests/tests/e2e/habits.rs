@@ -292,8 +292,11 @@ fn files_never_meet_an_older_image_and_go_back_with_theirs_on_debian_13() {
     home.run("sfha status --wait 3m");
 
     // A bad version comes with a restart, and is undone.
+    let good = home.run("docker inspect --format '{{.Image}}' web");
     home.run("sh /root/tools publish 3; sfha service restart site");
     home.wait_for(home.holder, "grep 3 /srv/site/data/versions");
+    // As an updater that cleans up. Only the other server has that image then.
+    home.run(&format!("docker rmi --force {good}"));
     let last_stop = "sfha volume list --json | grep -o '[^\"]*-stop' | sort | tail -1";
     home.run(&format!("sfha volume restore site $({last_stop}) --yes"));
     home.wait_served();
