@@ -19,7 +19,7 @@ fn mount() -> String {
 const PHOTOS: [(&str, &str); 5] = [
     ("player", "volumes: ['/mnt/films/new:/films:ro']"),
     ("uploader", "volumes: ['/mnt/uploads:/uploads']"),
-    ("browser", "volumes: ['/media:/media:ro', 'marks:/marks']"),
+    ("browser", "volumes: ['/media:/media:ro', 'marks:/marks', /tabs]"),
     ("monitor", "volumes: ['/var/lib/docker:/a:ro', '/etc/machine-id:/b:ro', '/var/log:/c', /notes]"),
     ("extra", "profiles: [more]"),
 ];
@@ -144,10 +144,30 @@ impl Scene {
             self.run(2, "sfha status").contains("emptied while container browser waited")
         });
         self.wait_running(1, "extra monitor player uploader", "wiki");
-        self.says(2, "sfha service logs photos", "photos_marks");
 
-        let kept = format!("$(ls /var/lib/sfha-volumes/photos/snapshots/*/{folder}/a | head -1)");
-        self.says(1, &format!("rm /media/usb/.sfha-accept; cp {kept} /{folder}; cat /{folder}/a"), "marked");
+        let log = self.run(2, "sfha service logs photos | grep photos_marks | tail -1");
+        let snapshot = log.split("snapshot_before=").nth(1).unwrap().split_whitespace().next().unwrap();
+        let files = format!("/var/lib/sfha-volumes/photos/snapshots/{snapshot}-*/{folder}/.");
+        self.run(
+            1,
+            &format!("sfha service stop photos --yes; rm /media/usb/.sfha-accept; cp -a {files} /{folder}"),
+        );
+        self.says(1, &format!("sfha service start photos || true; cat /{folder}/a"), "marked");
+        self.wait_running(1, "extra monitor player uploader", "browser wiki");
+    }
+
+    fn the_owner_starts_a_container_without_its_data(&self) {
+        self.run(1, "cd /srv/photos; docker-compose up --detach browser");
+        let inspect = "/usr/bin/docker inspect --format '{{.State.Running}} {{.State.StartedAt}} {{.Mounts}}' photos_browser_1";
+        let container = || self.0.node(1).sh(inspect).ok().filter(|it| it.starts_with("true"));
+        self.wait("its replicated volume", || container().is_some_and(|it| it.contains("sfha_browser_tabs")));
+        self.wait_running(1, "browser extra monitor player uploader", "browser wiki");
+        let start = || Some(container()?.split(' ').nth(1)?.to_owned());
+        let first = start();
+        self.run(1, "touch /media/usb/.sfha-accept");
+        self.wait("its restart", || start().is_some_and(|it| Some(it) != first));
+        self.wait_running(1, "browser extra monitor player uploader", "wiki");
+        self.run(1, "rm /media/usb/.sfha-accept; sfha service restart photos || true");
         self.wait_running(1, "extra monitor player uploader", "browser wiki");
     }
 
@@ -231,6 +251,7 @@ fn no_container_starts_without_its_data() {
     scene.a_smaller_spare_is_not_ready();
     scene.each_container_waits_for_its_own_data();
     scene.a_prune_does_not_make_a_waiting_container_start_empty();
+    scene.the_owner_starts_a_container_without_its_data();
     scene.the_projects_return_to_their_data();
     scene.a_removal_names_the_anonymous_volume();
     scene.a_cold_start_waits_even_without_a_record();

@@ -14,7 +14,7 @@ use super::super::record::{Choice, Offer, Ran};
 use super::super::standing::{self, Dependency, Standing};
 use super::super::supervision::Observation;
 use super::super::{data, local_image, plan, reason};
-use super::Run;
+use super::{Run, recall};
 use crate::io::docker::Container;
 use crate::io::docker::images::{self, Image};
 
@@ -75,12 +75,18 @@ impl Run<'_> {
             let slot = match standing::wait(&dependencies, self.served.contains(service), self.is_late()) {
                 _ if let Some(volume) = emptied => {
                     if self.logged.insert(volume.clone()) {
-                        warn!(service, volume, "a Docker volume was emptied while its container waited");
+                        let snapshot_before = recall::snapshot_before_wait(&self.settings, service);
+                        warn!(
+                            service,
+                            volume, snapshot_before, "a Docker volume was emptied while its container waited"
+                        );
                     }
                     lacking(ContainerProblem::Emptied)
                 }
                 Some(standing) => Slot::Waiting(standing, Instant::now()),
-                None if self.lacks(service).await => lacking(ContainerProblem::NoData),
+                None if !self.owner.without_data.contains(service) && self.lacks(service).await => {
+                    lacking(ContainerProblem::NoData)
+                }
                 None if !self.provide_image(service).await.context(ProjectFailure::NoDocker)? => {
                     lacking(ContainerProblem::NoImage)
                 }
@@ -131,8 +137,9 @@ impl Run<'_> {
                 Ok(()) => Slot::Launched,
             };
             if matches!(slot, Slot::Launched) {
+                let misses_data = self.owner.without_data.remove(*service);
                 for container in own.into_iter().filter(|it| !is_idle(it)) {
-                    self.watch(container.clone()).await;
+                    self.watch(container.clone()).await.misses_data = misses_data;
                 }
             }
             self.slots.insert((*service).to_owned(), slot);

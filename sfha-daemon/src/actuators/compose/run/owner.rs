@@ -32,6 +32,8 @@ const REPLACEMENT_MS: i64 = 10_000;
 pub struct Traces {
     /// The settings of all containers so far, by the digest with which Compose labels them.
     pub hashes: BTreeSet<String>,
+    /// The services that the owner has started without their data, while sfha replaces their containers.
+    pub without_data: BTreeSet<String>,
     /// When a container was last created or removed, until the project has been read again.
     changed: Option<Instant>,
     started: Option<Instant>,
@@ -147,7 +149,11 @@ impl Run<'_> {
                     Life::Stopped => Slot::Stopped,
                     Life::Ended { .. } => Slot::Empty,
                 };
-                self.slots.insert(watched.container.service().to_owned(), slot);
+                let service = watched.container.service().to_owned();
+                if watched.misses_data && matches!(watched.supervision.life, Life::Running { .. }) {
+                    self.owner.without_data.insert(service.clone());
+                }
+                self.slots.insert(service, slot);
             }
         }
         self.prepared = self.project.prepare(read?, &self.info, &self.settings).await?;
