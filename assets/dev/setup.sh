@@ -19,11 +19,11 @@ set -eu
 # shellcheck source-path=SCRIPTDIR
 . "$(dirname -- "$0")/common.sh"
 
-# The oldest releases that do, or what is installed where there is none.
-nextest=0.9.143
+# The releases to install where there is none.
+nextest=0.9.155
 deb=3.8.0
-deny=0.20.2
-machete=0.9.1
+deny=0.22.3
+machete=0.10.1
 
 # Each tier of the tests includes the one before it.
 case " $* " in *" all "*) set -- "$@" lab ;; esac

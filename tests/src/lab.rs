@@ -300,7 +300,7 @@ impl Lab {
 
     /// A node by host name (`node1`), or by the number in it.
     pub fn find_node(&self, name: &str) -> Result<&Node> {
-        let number = name.strip_prefix("node").unwrap_or(name);
+        let number = name.trim_prefix("node");
         let found = number.parse().ok().and_then(|number: usize| self.nodes.get(number.checked_sub(1)?));
         found.with_context(|| format!("{} has node1 to node{}, no {name:?}", self.name(), self.nodes.len()))
     }

@@ -4,14 +4,22 @@ use std::sync::Arc;
 
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use reqwest::{Client, ClientBuilder, Response, redirect};
+use rustls::crypto::CryptoProvider;
 
 use crate::resolver::lookup;
+
+/// The algorithms of every TLS connection. They include no post-quantum key exchange.
+#[expect(deprecated, reason = "the provider that has one is a second, large C library (deny.toml)")]
+#[must_use]
+pub fn tls_provider() -> CryptoProvider {
+    rustls::crypto::ring::default_provider()
+}
 
 /// A client that uses the daemon's [resolver](crate::resolver) and no proxy, and follows no redirects.
 #[allow(clippy::disallowed_methods, reason = "sets the resolver")]
 pub fn http_client() -> ClientBuilder {
     // Fails if another client has installed it.
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    let _ = tls_provider().install_default();
     Client::builder()
         .user_agent(concat!("sfha/", env!("CARGO_PKG_VERSION")))
         .no_proxy()

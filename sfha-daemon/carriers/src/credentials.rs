@@ -36,7 +36,7 @@ impl<'a> Profile<'a> {
     pub fn with(cx: &'a Context, key: &str) -> Result<Self> {
         let mut all = vec![Self { cx, name: "default", entries: Vec::new() }];
         for line in lines(cx) {
-            if let Some(name) = line.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
+            if let Some(name) = line.strip_circumfix('[', ']') {
                 all.push(Self { cx, name: name.trim(), entries: Vec::new() });
             } else if let (Some((key, value)), Some(last)) = (line.split_once('='), all.last_mut()) {
                 last.entries.push((key.trim(), value.trim()));

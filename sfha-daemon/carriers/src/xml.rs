@@ -26,13 +26,13 @@ impl Element {
         while open.len() <= MAX_DEPTH {
             match (reader.read_event().ok()?, open.last_mut()) {
                 (Event::Start(tag), _) => {
-                    let name = String::from_utf8_lossy(tag.local_name().as_ref()).into_owned();
+                    let name = tag.local_name().into_inner().to_owned();
                     open.push(Self { name, ..Self::default() });
                 }
-                (Event::Text(text), Some(element)) => element.text += &text.decode().ok()?,
+                (Event::Text(text), Some(element)) => element.text += &text,
                 (Event::GeneralRef(name), Some(element)) => match name.resolve_char_ref().ok()? {
                     Some(character) => element.text.push(character),
-                    None => element.text += resolve_xml_entity(&name.decode().ok()?)?,
+                    None => element.text += resolve_xml_entity(&name)?,
                 },
                 (Event::End(_), _) => {
                     let closed = open.pop()?;

@@ -25,7 +25,7 @@ pub fn fill(template: &str, value: impl Fn(&str) -> String) -> String {
 
 fn in_json(value: &str) -> String {
     let quoted = serde_json::Value::from(value).to_string();
-    quoted.strip_prefix('"').and_then(|text| text.strip_suffix('"')).unwrap_or_default().to_owned()
+    quoted.strip_circumfix('"', '"').unwrap_or_default().to_owned()
 }
 
 fn on_one_line(value: &str) -> String {

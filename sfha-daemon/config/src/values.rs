@@ -74,13 +74,13 @@ pub(crate) fn boolean(text: &str) -> Option<bool> {
 #[must_use]
 pub fn ip(text: &str) -> Option<IpAddr> {
     let text = trim(text);
-    text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(text).parse().ok()
+    text.strip_circumfix('[', ']').unwrap_or(text).parse().ok()
 }
 
 /// The length of a prefix for this address: `24`, `/24` or `255.255.255.0`.
 pub(crate) fn prefix(text: &str, ip: IpAddr) -> Option<u8> {
     let text = trim(text);
-    let text = text.strip_prefix('/').unwrap_or(text);
+    let text = text.trim_prefix('/');
     let length = match text.parse::<Ipv4Addr>() {
         Ok(mask) => ipnet::ipv4_mask_to_prefix(mask).ok().filter(|_| ip.is_ipv4())?,
         Err(_) => u8::try_from(whole_number(text)?).ok()?,

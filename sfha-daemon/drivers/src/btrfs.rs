@@ -18,7 +18,6 @@ use linux_raw_sys::ioctl::{
     BTRFS_IOC_SNAP_DESTROY, BTRFS_IOC_SPACE_INFO, BTRFS_IOC_SUBVOL_SETFLAGS, BTRFS_IOC_SYNC,
 };
 use rustix::fs::{AtFlags, CWD, StatxAttributes, StatxFlags, statx};
-use walkdir::WalkDir;
 
 use crate::plan::volume::layout::Chunks;
 
@@ -92,7 +91,8 @@ pub fn has_subvolumes(subvolume: &Path) -> bool {
 
 /// Lists the subvolumes nested in `subvolume`. The search does not descend into them, or into mounts.
 pub fn subvolumes_in(subvolume: &Path) -> io::Result<Vec<PathBuf>> {
-    let (mut found, mut entries) = (Vec::new(), WalkDir::new(subvolume).min_depth(1).into_iter());
+    let (mut found, mut entries) =
+        (Vec::new(), crate::volume::tree::walker(subvolume).min_depth(1).into_iter());
     while let Some(entry) = entries.next().transpose()? {
         if entry.file_type().is_dir() {
             let folder = statx(CWD, entry.path(), AtFlags::SYMLINK_NOFOLLOW, StatxFlags::INO)?;

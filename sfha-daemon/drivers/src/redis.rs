@@ -53,7 +53,7 @@ fn find<'a>(instance: &str, call: &'a Call) -> Result<(User, Server<'a>)> {
 }
 
 pub fn installed() -> Vec<String> {
-    let unit = |file: &String| match file.strip_prefix("redis")?.strip_suffix(".conf")? {
+    let unit = |file: &String| match file.strip_circumfix("redis", ".conf")? {
         "" => Some("redis-server.service".to_owned()),
         rest => Some(format!("redis-server@{}.service", rest.strip_prefix('-')?)),
     };

@@ -53,7 +53,7 @@ mod stream;
 mod survey;
 #[cfg(test)]
 mod tests;
-mod tree;
+pub(crate) mod tree;
 mod upkeep;
 
 pub use self::image::length_for;

@@ -205,7 +205,7 @@ impl Table {
             let length = Duration::from_nanos(slot.length.load(Ordering::Relaxed)) + extra;
             let renewed = |end| End(end).renewed(now, length).map(|end| end.0);
             // Fails for what is over, and if another process has ended the lease meanwhile.
-            let _ = slot.end.fetch_update(Ordering::AcqRel, Ordering::Acquire, renewed);
+            let _ = slot.end.try_update(Ordering::AcqRel, Ordering::Acquire, renewed);
         }
     }
 
@@ -214,7 +214,7 @@ impl Table {
         for slot in &self.data().slots {
             let length = Duration::from_nanos(slot.length.load(Ordering::Relaxed));
             let shortened = |end| End(end).renewed(now, length).map(|new| new.0.min(end));
-            let _ = slot.end.fetch_update(Ordering::AcqRel, Ordering::Acquire, shortened);
+            let _ = slot.end.try_update(Ordering::AcqRel, Ordering::Acquire, shortened);
         }
     }
 
@@ -222,7 +222,7 @@ impl Table {
     pub fn end_all(&self) {
         for slot in &self.data().slots {
             let finally = |end| Some(End(end).finally().0);
-            let _ = slot.end.fetch_update(Ordering::AcqRel, Ordering::Acquire, finally);
+            let _ = slot.end.try_update(Ordering::AcqRel, Ordering::Acquire, finally);
         }
     }
 
@@ -246,7 +246,7 @@ impl Table {
     pub fn over(&self, now: Duration) -> Vec<Leased> {
         let over = |(slot, text): (&Slot, &Text)| {
             let take = |end| End(end).is_over(now).then(|| End(end).finally().0);
-            let end = End(slot.end.fetch_update(Ordering::AcqRel, Ordering::Acquire, take).ok()?).finally().0;
+            let end = End(slot.end.try_update(Ordering::AcqRel, Ordering::Acquire, take).ok()?).finally().0;
             let leased = text.leased()?;
             // Otherwise the daemon has cleared the lease, and may have changed the text since.
             (slot.end.load(Ordering::Acquire) == end).then_some(leased)

@@ -39,8 +39,7 @@ pub struct Metadata {
 
 fn attribute(tag: &BytesStart<'_>, name: &str) -> Option<String> {
     let attribute = tag.try_get_attribute(name).ok().flatten()?;
-    let text = std::str::from_utf8(&attribute.value).ok()?;
-    quick_xml::escape::unescape(text).ok().map(|text| text.into_owned())
+    quick_xml::escape::unescape(&attribute.value).ok().map(|text| text.into_owned())
 }
 
 /// Accepts `20s`, and `20` for seconds.
@@ -57,7 +56,7 @@ impl Metadata {
         loop {
             match reader.read_event().ok()? {
                 Event::Start(tag) | Event::Empty(tag) => match tag.name().as_ref() {
-                    b"parameter" => {
+                    "parameter" => {
                         let parameter = Parameter {
                             required: attribute(&tag, "required").as_deref() == Some("1"),
                             deprecated: attribute(&tag, "deprecated").as_deref() == Some("1"),
@@ -66,12 +65,12 @@ impl Metadata {
                         };
                         current = Some((attribute(&tag, "name")?, parameter));
                     }
-                    b"getopt" => {
+                    "getopt" => {
                         if let Some((_, parameter)) = &mut current {
                             parameter.option = attribute(&tag, "mixed").unwrap_or_default();
                         }
                     }
-                    b"content" => {
+                    "content" => {
                         if let Some((_, parameter)) = &mut current {
                             parameter.kind = attribute(&tag, "type").unwrap_or_default();
                             // Resource agents give an empty default to parameters that have none.
@@ -79,13 +78,13 @@ impl Metadata {
                                 attribute(&tag, "default").filter(|default| !default.is_empty());
                         }
                     }
-                    b"option" => {
+                    "option" => {
                         if let (Some((_, parameter)), Some(value)) = (&mut current, attribute(&tag, "value"))
                         {
                             parameter.options.push(value);
                         }
                     }
-                    b"action" => {
+                    "action" => {
                         let time = |name| attribute(&tag, name).as_deref().and_then(duration);
                         let action = Action { timeout: time("timeout"), interval: time("interval") };
                         // An agent with several levels of monitoring lists the plain one first.
@@ -95,11 +94,10 @@ impl Metadata {
                 },
                 Event::Text(text) => {
                     if let Some((_, parameter)) = &mut current {
-                        let text = String::from_utf8_lossy(&text);
                         parameter.options.extend(text.split('"').skip(1).step_by(2).map(str::to_owned));
                     }
                 }
-                Event::End(tag) if tag.name().as_ref() == b"parameter" => {
+                Event::End(tag) if tag.name().as_ref() == "parameter" => {
                     parameters.extend(current.take());
                 }
                 Event::Eof => break,

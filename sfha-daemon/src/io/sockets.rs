@@ -72,7 +72,7 @@ pub fn held_by(sockets: &[Socket], processes: &[u32]) -> Vec<Socket> {
 /// The sockets of the process with this folder in `/proc`.
 fn inodes(process: &Path) -> impl Iterator<Item = u64> + use<> {
     fs::read_dir(process.join("fd")).into_iter().flatten().flatten().filter_map(|file| {
-        fs::read_link(file.path()).ok()?.to_str()?.strip_prefix("socket:[")?.strip_suffix(']')?.parse().ok()
+        fs::read_link(file.path()).ok()?.to_str()?.strip_circumfix("socket:[", ']')?.parse().ok()
     })
 }
 

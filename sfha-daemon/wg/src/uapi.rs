@@ -228,8 +228,8 @@ fn key_bytes(hex: &str) -> Option<Zeroizing<[u8; 32]>> {
         return None;
     }
     let mut bytes = Zeroizing::new([0; 32]);
-    for (byte, pair) in bytes.iter_mut().zip(hex.chunks_exact(2)) {
-        *byte = digit(pair[0])? << 4 | digit(pair[1])?;
+    for (byte, &[high, low]) in bytes.iter_mut().zip(hex.as_chunks().0) {
+        *byte = digit(high)? << 4 | digit(low)?;
     }
     Some(bytes)
 }

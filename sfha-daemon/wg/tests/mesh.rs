@@ -290,7 +290,7 @@ fn a_port_in_use_is_an_error_and_changes_nothing() {
     let _socket = nodes[0].namespace.run(|| UdpSocket::bind("0.0.0.0:6000").unwrap());
     let (device, key) = (nodes[0].device.clone(), PrivateKey::generate().unwrap());
     let refused = nodes[0].namespace.run(move || block_on(device.set_private_key(&key, 6000)));
-    assert!(matches!(refused, Err(WireguardError::PortBusy(6000))), "{refused:?}");
+    std::assert_matches!(refused, Err(WireguardError::PortBusy(6000)));
     let status = nodes[0].status();
     assert_eq!((status.public_key, status.port), (Some(nodes[0].key.public()), Some(PORT)));
     assert!(nodes[0].ping(nodes[1].inside()));

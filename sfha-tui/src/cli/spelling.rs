@@ -56,7 +56,7 @@ fn noun(word: &str) -> Option<&'static str> {
         "vip", "service", "node", "resource", "check", "cluster", "mesh", "peer", "token", "stonith",
         "qdevice",
     ];
-    let word = if word == "fencing" { "stonith" } else { word.strip_suffix('s').unwrap_or(word) };
+    let word = if word == "fencing" { "stonith" } else { word.trim_suffix('s') };
     NOUNS.into_iter().find(|noun| *noun == word)
 }
 

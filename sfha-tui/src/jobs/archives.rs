@@ -6,7 +6,7 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use serde_json::Value;
 use sfha_proto::{ErrorCode, Failure};
 
@@ -15,7 +15,7 @@ use crate::text::problem::Problem;
 use crate::text::t;
 use crate::text::words::{Sentence, Tone};
 
-pub fn report_name(now: &Zoned) -> String {
+pub fn report_name(now: &ZonedDateTime) -> String {
     format!("sfha-report-{}.tar.gz", now.strftime("%Y%m%d-%H%M%S"))
 }
 

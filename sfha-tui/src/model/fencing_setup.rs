@@ -64,7 +64,7 @@ pub fn current() -> FencingSettings {
 
 /// The name of a fence agent in the settings: its program without `fence_`.
 fn agent_name(program: &str) -> &str {
-    program.strip_prefix("fence_").unwrap_or(program)
+    program.trim_prefix("fence_")
 }
 
 /// Whether that is a provider: a driver or a fence agent.

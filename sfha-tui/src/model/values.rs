@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use jiff::civil::{Date, Time};
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 use sfha_config::text::{is_blank, trim};
 use sfha_config::values;
 use sfha_proto::carrier::Via;
@@ -60,7 +60,7 @@ pub fn auto_remove(text: &str) -> Result<Option<u64>, String> {
 
 /// Accepts a date (`2026-01-01 12:00`, `2026-01-01T12:00:00Z`), a time of day (`18h00`: the last one), or an age (`1h`).
 pub fn since(text: &str) -> Result<Timestamp, String> {
-    let now = Timestamp::now().to_zoned(format::zone());
+    let now = Timestamp::now().to_zoned_datetime(format::zone());
     let ago = || now.timestamp().checked_sub(span(text)?).ok();
     moment(text, &now)
         .or_else(|| last(clock(text)?, &now))
@@ -70,11 +70,11 @@ pub fn since(text: &str) -> Result<Timestamp, String> {
 
 /// Accepts a duration (`1h`), or a time of day (`18h00`) or a date, and returns the time until then.
 pub fn until(text: &str) -> Result<Duration, String> {
-    until_from(text, &Timestamp::now().to_zoned(format::zone()))
+    until_from(text, &Timestamp::now().to_zoned_datetime(format::zone()))
 }
 
 /// The same at that time.
-pub fn until_from(text: &str, now: &Zoned) -> Result<Duration, String> {
+pub fn until_from(text: &str, now: &ZonedDateTime) -> Result<Duration, String> {
     let left = match moment(text, now).or_else(|| next(clock(text)?, now)) {
         Some(end) => {
             u64::try_from(end.as_second() - now.timestamp().as_second()).ok().map(Duration::from_secs)
@@ -92,7 +92,7 @@ pub fn expires(text: &str) -> Result<Duration, String> {
 
 /// A date with or without a time, as sfha prints it. Slashes are French only: in English, the order of day and month
 /// would be a guess.
-fn moment(text: &str, here: &Zoned) -> Option<Timestamp> {
+fn moment(text: &str, here: &ZonedDateTime) -> Option<Timestamp> {
     let text = trim(text);
     if let Ok(with_offset) = text.parse() {
         return Some(with_offset);
@@ -113,19 +113,19 @@ fn clock(text: &str) -> Option<Time> {
 }
 
 /// The next time that the clock shows `time`.
-fn next(time: Time, now: &Zoned) -> Option<Timestamp> {
+fn next(time: Time, now: &ZonedDateTime) -> Option<Timestamp> {
     let today = on(now.date(), time, now)?;
     if today > now.timestamp() { Some(today) } else { on(now.date().tomorrow().ok()?, time, now) }
 }
 
 /// The last time that the clock showed `time`.
-fn last(time: Time, now: &Zoned) -> Option<Timestamp> {
+fn last(time: Time, now: &ZonedDateTime) -> Option<Timestamp> {
     let today = on(now.date(), time, now)?;
     if today <= now.timestamp() { Some(today) } else { on(now.date().yesterday().ok()?, time, now) }
 }
 
-fn on(date: Date, time: Time, here: &Zoned) -> Option<Timestamp> {
-    date.to_datetime(time).to_zoned(here.time_zone().clone()).ok().map(|at| at.timestamp())
+fn on(date: Date, time: Time, here: &ZonedDateTime) -> Option<Timestamp> {
+    date.to_datetime(time).to_zoned_datetime(here.time_zone().clone()).ok().map(|at| at.timestamp())
 }
 
 /// Accepts `1h`, `90s`, `1h 30min`.
@@ -181,7 +181,7 @@ mod tests {
 
     #[test]
     fn a_date_is_read_as_the_history_prints_it() {
-        let here: Zoned = "2026-12-25T10:00:00+01:00[Europe/Paris]".parse().unwrap();
+        let here: ZonedDateTime = "2026-12-25T10:00:00+01:00[Europe/Paris]".parse().unwrap();
         let read = |text| moment(text, &here).map(|at| at.to_string());
         crate::text::i18n::set(Lang::French);
         for text in ["2026-12-02 19:33", "2026-12-02T19:33:00", "02/12/2026 19:33:00", "2/12/2026 19h33"] {
@@ -205,7 +205,7 @@ mod tests {
 
     #[test]
     fn an_hour_with_its_minutes_is_a_time_of_day_and_the_next_or_the_last_one() {
-        let now: Zoned = "2026-12-22T17:30:00+01:00[Europe/Paris]".parse().unwrap();
+        let now: ZonedDateTime = "2026-12-22T17:30:00+01:00[Europe/Paris]".parse().unwrap();
         let text_of = |at: Option<Timestamp>| at.map(|at| at.to_string()).unwrap_or_default();
         for text in ["18h00", "18:00", "18 h 00", "18\u{a0}h\u{a0}00", "18H00", "18:00:00"] {
             assert_eq!(text_of(next(clock(text).unwrap(), &now)), "2026-12-22T17:00:00Z", "{text}");

@@ -129,7 +129,7 @@ pub fn moment_to_the_second(at: Timestamp, now: Timestamp, zone: &TimeZone) -> S
 }
 
 fn moment_as(time: &str, at: Timestamp, now: Timestamp, zone: &TimeZone) -> String {
-    let (at, now) = (at.to_zoned(zone.clone()), now.to_zoned(zone.clone()));
+    let (at, now) = (at.to_zoned_datetime(zone.clone()), now.to_zoned_datetime(zone.clone()));
     let time = at.strftime(time).to_string();
     if at.date() == now.date() {
         return time;

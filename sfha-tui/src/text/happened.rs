@@ -240,7 +240,7 @@ pub fn line(event: &HistoryEvent, follows: bool, zone: &TimeZone, paint: Paint) 
     let time = event.time.parse::<Timestamp>().map_or_else(
         |_| event.time.clone(),
         |at| {
-            let at = at.to_zoned(zone.clone());
+            let at = at.to_zoned_datetime(zone.clone());
             let form = match current() {
                 Lang::French => "%d/%m/%Y %H:%M:%S",
                 Lang::English => "%Y-%m-%d %H:%M:%S",

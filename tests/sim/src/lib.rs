@@ -64,6 +64,9 @@ mod versions;
 mod watchdog;
 mod world;
 
+// Only the tests allocate with it: see Cargo.toml.
+use mimalloc as _;
+
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::panic::{AssertUnwindSafe, catch_unwind};

@@ -46,7 +46,7 @@ pub fn write(page: &Path, report: &Report, part: Part) -> Result<()> {
         Part::Holding | Part::Wireguard | Part::Console => format!("{runs} runs: median (worst)"),
         _ => format!("{runs} runs: median (worst), milliseconds"),
     };
-    let (day, machine) = (jiff::Zoned::now().date(), machine(packages));
+    let (day, machine) = (jiff::ZonedDateTime::now().date(), machine(packages));
     let body = format!("\nsfha {version}, {day}: {machine}\n\n{method}\n{}\n", report.summary());
     let text = replaced(&text, &body, part).with_context(|| page.display().to_string())?;
     if part == Part::Faults {

@@ -158,7 +158,7 @@ fn peer(number: u16) -> Result<Peer> {
 
 /// The same for `wg setconf`.
 fn conf(own: &PrivateKey, peers: &[Peer]) -> String {
-    let mut text = format!("[Interface]\nPrivateKey = {}\nListenPort = {PORT}\n", &*own.to_base64());
+    let mut text = format!("[Interface]\nPrivateKey = {}\nListenPort = {PORT}\n", *own.to_base64());
     for peer in peers {
         text.push_str(&format!("[Peer]\nPublicKey = {}\n", peer.public_key));
         peer.endpoint.iter().for_each(|endpoint| text.push_str(&format!("Endpoint = {endpoint}\n")));

@@ -38,5 +38,5 @@ fn promise(status: &ClusterStatus) -> Option<(String, String)> {
     let service = status.services.iter().find(|service| service.state == ServiceState::Active)?;
     let is_served = status.vips.iter().all(|vip| vip.state == VipState::Active);
     let survives = status.safety.as_ref()?.failures_survived > Some(0);
-    Some((status.node.clone(), service.holder.clone()?)).filter(|_| is_served && survives)
+    (is_served && survives).then_some((status.node.clone(), service.holder.clone()?))
 }

@@ -23,7 +23,7 @@ pub struct Name(String);
 
 impl Name {
     pub fn parse(text: &str) -> Option<Self> {
-        let text = text.strip_suffix('.').unwrap_or(text);
+        let text = text.trim_suffix('.');
         let valid = text.len() <= 253
             && text.split('.').all(|label| (1..=63).contains(&label.len()))
             && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.*".contains(&byte));

@@ -1,5 +1,10 @@
 //! Short forms that stand for many things: the wildcards of `include`, and loops.
 
+#![expect(
+    clippy::single_range_in_vec_init,
+    reason = "a class of characters is a list of ranges, often of one"
+)]
+
 use std::ops::RangeInclusive;
 
 use super::TooLarge;

@@ -125,7 +125,7 @@ fn own_defaults(probe: Option<&Probe>) -> HealthCheck {
 pub fn parse_target(text: &str) -> Option<Probe> {
     let text = crate::text::trim(text);
     match text.strip_prefix("tcp:") {
-        Some(rest) => Some(Probe::Tcp { target: target(rest.strip_prefix("//").unwrap_or(rest))? }),
+        Some(rest) => Some(Probe::Tcp { target: target(rest.trim_prefix("//"))? }),
         None => (is_url(text) && !is_unusable_url(text)).then(|| Probe::Http {
             url: text.to_owned(),
             status: None,
@@ -278,7 +278,7 @@ fn probe(fields: &Fields<'_>, agent_unit: Option<&str>, reader: &mut Reader<'_>)
 fn target(text: &str) -> Option<String> {
     let (host, port) = text.rsplit_once(':')?;
     port.parse::<u16>().ok().filter(|port| *port > 0)?;
-    let v6 = host.strip_prefix('[').and_then(|host| host.strip_suffix(']'));
+    let v6 = host.strip_circumfix('[', ']');
     let fits = match v6 {
         Some(v6) => v6.parse::<std::net::Ipv6Addr>().is_ok(),
         None => {

@@ -55,3 +55,17 @@ fn only_unquoted_values_are_null() {
         ["a", "b", "c", "d", "e"].iter().map(|key| root.get(key).unwrap().1.is_null()).collect();
     assert_eq!(null, [true, true, false, false, true]);
 }
+
+/// A node would not start after an upgrade if its file were refused.
+#[test]
+fn what_yaml_forbids_but_a_release_has_accepted_is_still_read() {
+    for (text, last) in [
+        ("# l\u{e2}\u{80}\u{99}adresse \u{1b}[0m\nlist: [a]\n", "a"),
+        ("list:\n  - \"two\n  lines\"\n", "two lines"),
+        ("list: [test, >5]\n", ">5"),
+    ] {
+        let root = tree(text);
+        let Value::List(items) = &root.get("list").unwrap().1.value else { panic!("no list") };
+        assert_eq!(items.last().and_then(Node::text), Some(last));
+    }
+}

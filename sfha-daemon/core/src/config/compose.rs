@@ -63,7 +63,7 @@ fn slice_of(name: &str) -> Option<String> {
 }
 
 fn instance_of(name: &str) -> Option<&str> {
-    name.strip_prefix(TEMPLATE)?.strip_suffix(".service")
+    name.strip_circumfix(TEMPLATE, ".service")
 }
 
 #[cfg(test)]

@@ -260,7 +260,7 @@ pub fn is_of_address(option: &str) -> bool {
 /// A DNS name in lower case and without its last dot; `None` if it is none.
 #[must_use]
 pub fn domain(text: &str) -> Option<String> {
-    let name = text.strip_suffix('.').unwrap_or(text).to_ascii_lowercase();
+    let name = text.trim_suffix('.').to_ascii_lowercase();
     let is_label = |label: &str| {
         (1..=63).contains(&label.len())
             && label.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c))

@@ -124,7 +124,7 @@ impl Display for Driver {
 /// The version and the name of the cluster in a unit of Debian's PostgreSQL.
 #[must_use]
 pub fn postgresql_cluster(unit: &str) -> Option<(u32, &str)> {
-    let (version, name) = unit.strip_prefix("postgresql@")?.strip_suffix(".service")?.split_once('-')?;
+    let (version, name) = unit.strip_circumfix("postgresql@", ".service")?.split_once('-')?;
     let is_name = !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
     Some((version.parse().ok().filter(|version| *version >= 15 && is_name)?, name))
 }
@@ -132,7 +132,7 @@ pub fn postgresql_cluster(unit: &str) -> Option<(u32, &str)> {
 /// The instance in a unit of Debian's Redis; empty for the default one.
 #[must_use]
 pub fn redis_instance(unit: &str) -> Option<&str> {
-    let rest = unit.strip_prefix("redis-server")?.strip_suffix(".service")?;
+    let rest = unit.strip_circumfix("redis-server", ".service")?;
     let is_name = |name: &&str| !name.is_empty() && !name.contains('/');
     if rest.is_empty() { Some(rest) } else { rest.strip_prefix('@').filter(is_name) }
 }

@@ -155,7 +155,7 @@ impl Size {
         let text = text.trim().to_ascii_lowercase().replace(',', ".");
         let (number, unit) = text.split_at(text.find(char::is_alphabetic)?);
         let unit = unit.strip_suffix(['b', 'o']).unwrap_or(unit);
-        let power = ["m", "g", "t"].iter().position(|it| *it == unit.strip_suffix('i').unwrap_or(unit))?;
+        let power = ["m", "g", "t"].iter().position(|it| *it == unit.trim_suffix('i'))?;
         let number = number.trim().parse::<f64>().ok().filter(|it| *it > 0.0)?;
         Some(Self::at_least((number * (1u64 << (20 + 10 * power)) as f64) as u64))
     }

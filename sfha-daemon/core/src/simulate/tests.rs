@@ -361,7 +361,7 @@ fn a_confirmation_is_predicted_while_the_fencing_is_in_progress() {
     group.run_until(seen.1 + Duration::from_secs(15));
     let core = group.core(1).unwrap().clone();
     let phase = core.fencing().status(group.now()).nodes[1].phase.clone();
-    assert!(matches!(phase, Some(crate::fencing::Phase::Fencing(_))), "{phase:?}");
+    std::assert_matches!(phase, Some(crate::fencing::Phase::Fencing(_)));
     let result = predict(&(core, group.now()), &["confirm:n2"]);
     assert!(result.steps[0].refused.is_none(), "{:?}", result.steps[0]);
     assert_eq!(of(&result.steps[0], "t").to.as_deref(), Some("n1"));

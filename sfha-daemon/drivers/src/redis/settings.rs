@@ -54,7 +54,7 @@ fn matching(pattern: PathBuf) -> Result<Vec<PathBuf>> {
 
 fn entry(line: &str) -> Option<(String, String)> {
     let (key, value) = line.trim().split_once(char::is_whitespace)?;
-    let between = |quote| value.trim().strip_prefix(quote)?.strip_suffix(quote);
+    let between = |quote| value.trim().strip_circumfix(quote, quote);
     let value = match (between('"'), between('\'')) {
         (Some(text), _) => unescaped(text.as_bytes()),
         (_, Some(text)) => text.replace("\\'", "'"),

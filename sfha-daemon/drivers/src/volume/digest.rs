@@ -13,7 +13,6 @@ use jiff::Timestamp;
 use ring::digest::{Context, SHA256};
 use rustix::fs::{Advice, fadvise, lgetxattr, llistxattr};
 use sfha_proto::replication::DriverProblem::{Incomplete, NotConnected};
-use walkdir::WalkDir;
 
 use super::link::Link;
 use super::protocol::Request;
@@ -68,7 +67,7 @@ fn of_tree(root: &Path) -> Result<String> {
     let field = |digest: &mut Sha256, bytes: &[u8]| {
         write!(digest, "{}:", bytes.len()).and_then(|()| digest.write_all(bytes))
     };
-    for entry in WalkDir::new(root).min_depth(1).sort_by_file_name() {
+    for entry in super::tree::walker(root).min_depth(1).sort_by_file_name() {
         let path = entry?.into_path();
         let found = fs::symlink_metadata(&path)?;
         if found.ino() == SUBVOLUME_STUB {

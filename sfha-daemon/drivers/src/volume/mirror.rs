@@ -161,8 +161,10 @@ impl Mirror {
     }
 
     fn pass(&mut self, from: &Path, to: &Path, settled: Option<HashSet<u64>>, meter: &Meter) -> Result<()> {
-        let known =
-            Some(std::mem::take(&mut self.stamps)).filter(|_| has_reliable_times(from)).unwrap_or_default();
+        if !has_reliable_times(from) {
+            self.stamps.clear();
+        }
+        let known = std::mem::take(&mut self.stamps);
         let source = Direct::entry(from)?;
         let found = source.symlink_metadata().with_context(|| from.display().to_string())?;
         fs::create_dir_all(to.parent().unwrap_or(to))?;

@@ -2,21 +2,28 @@
 
 use std::collections::HashSet;
 use std::fs::Metadata;
-use std::io::ErrorKind;
+use std::io::{self, ErrorKind};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
-use anyhow::Result;
+use anyhow::{Context as _, Result};
 use nix::sys::statfs::{BTRFS_SUPER_MAGIC, EXT4_SUPER_MAGIC, XFS_SUPER_MAGIC, statfs};
 use rustix::fs::{IFlags, SeekFrom, ioctl_getflags, ioctl_setflags, seek};
-use walkdir::{DirEntry, DirEntryExt as _, WalkDir};
+use walkdir::os::unix::DirEntryExt as _;
+use walkdir::{DirEntry, WalkDir};
 
 use super::direct::Direct;
 
 pub const BLOCK_BYTES: u64 = 4096;
 
+/// A walk that keeps few folders open. By default it would need a file descriptor for each level, so that one very
+/// deep tree could take all those of the daemon.
+pub fn walker(root: &Path) -> WalkDir {
+    WalkDir::new(root).max_open(10)
+}
+
 /// Yields all entries of a tree, each folder before its contents. Entries that vanish during the walk are left out.
-pub fn walk(root: &Path) -> impl Iterator<Item = walkdir::Result<(PathBuf, Metadata)>> {
+pub fn walk(root: &Path) -> impl Iterator<Item = Result<(PathBuf, Metadata)>> {
     walk_where(root, |_| true)
 }
 
@@ -34,12 +41,17 @@ pub fn with_inodes(root: &Path, inodes: HashSet<u64>) -> impl Iterator<Item = Me
 fn walk_where(
     root: &Path,
     is_wanted: impl FnMut(&DirEntry) -> bool,
-) -> impl Iterator<Item = walkdir::Result<(PathBuf, Metadata)>> {
-    let is_gone =
-        |error: &walkdir::Error| error.io_error().is_some_and(|it| it.kind() == ErrorKind::NotFound);
-    let all = WalkDir::new(root).follow_root_links(false).into_iter().filter_entry(is_wanted);
-    all.map(|entry| entry.and_then(|it| it.metadata().map(|found| (it.into_path(), found))))
-        .filter(move |it| !it.as_ref().is_err_and(is_gone))
+) -> impl Iterator<Item = Result<(PathBuf, Metadata)>> {
+    let is_gone = |error: &anyhow::Error| {
+        error.downcast_ref().is_some_and(|it: &io::Error| it.kind() == ErrorKind::NotFound)
+    };
+    let all = walker(root).follow_root_links(false).into_iter().filter_entry(is_wanted);
+    all.map(|entry| {
+        let path = entry.map_err(io::Error::from)?.into_path();
+        let found = path.symlink_metadata().with_context(|| path.display().to_string())?;
+        Ok((path, found))
+    })
+    .filter(move |it| !it.as_ref().is_err_and(is_gone))
 }
 
 /// Returns the bytes that a copy of the tree would take, and the number of its entries.

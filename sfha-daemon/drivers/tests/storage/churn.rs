@@ -51,7 +51,7 @@ fn operate(root: &Path, random: &mut Rng) -> io::Result<()> {
 
 pub fn describe(root: &Path) -> BTreeMap<PathBuf, String> {
     let describe = |entry: walkdir::DirEntry| {
-        let (path, found, mut attribute) = (entry.path(), entry.metadata().unwrap(), [0; 8]);
+        let (path, found, mut attribute) = (entry.path(), entry.path().symlink_metadata().unwrap(), [0; 8]);
         let attribute = raw::lgetxattr(path, "user.a", &mut attribute).ok().map(|_| attribute);
         let digest = || ring::digest::digest(&ring::digest::SHA256, &fs::read(path).unwrap());
         let file = found.is_file().then(|| (found.nlink(), found.len(), found.mtime_nsec(), digest()));

@@ -14,7 +14,7 @@ use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme};
 use rustls_platform_verifier::Verifier;
-use sfha_carriers::client::{http_client, read_body};
+use sfha_carriers::client::{http_client, read_body, tls_provider};
 use sfha_carriers::resolver::lookup_endpoint;
 use sfha_core::config::fencing_settings::Trust;
 use sfha_proto::{ErrorCode, Failure};
@@ -120,7 +120,7 @@ impl Https {
 }
 
 fn provider() -> Arc<CryptoProvider> {
-    Arc::new(rustls::crypto::ring::default_provider())
+    Arc::new(tls_provider())
 }
 
 fn tls(trust: &Trust, rejected: &Arc<Mutex<Option<Rejection>>>) -> Result<ClientConfig, Failure> {

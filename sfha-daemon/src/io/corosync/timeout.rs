@@ -89,7 +89,7 @@ mod tests {
         let (client, mut server) = UnixStream::pair().unwrap();
         let fd = IpcFd(client.as_raw_fd());
         let result = within(fd, SHORT_TIMEOUT, |progress| read_replies(&client, 1, progress));
-        assert!(matches!(result, Err(CsError::CsErrTryAgain)), "{result:?}");
+        std::assert_matches!(result, Err(CsError::CsErrTryAgain));
         assert_eq!(server.read(&mut [0]).unwrap(), 0, "shut down");
     }
 

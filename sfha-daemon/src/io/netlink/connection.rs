@@ -4,11 +4,12 @@ use std::io;
 use std::time::Duration;
 
 use futures_util::StreamExt as _;
-use netlink_packet_core::{NLM_F_DUMP, NLM_F_DUMP_INTR, NLM_F_REQUEST, NetlinkMessage, NetlinkPayload};
+use netlink_packet_core::{NLM_F_DUMP, NLM_F_REQUEST, NetlinkMessage, NetlinkPayload};
 use netlink_packet_route::link::LinkMessage;
 use netlink_packet_route::route::RouteMessage;
 use netlink_packet_route::{AddressFamily, RouteNetlinkMessage};
-use rtnetlink::Handle;
+use rtnetlink::proto::NetlinkProtoError;
+use rtnetlink::{Error, Handle};
 use tokio::time::{sleep, timeout};
 
 use super::{ANSWER_TIMEOUT, NetlinkError, Route, message};
@@ -85,18 +86,23 @@ impl Connection {
     ) -> io::Result<Option<Vec<RouteNetlinkMessage>>> {
         let mut request = NetlinkMessage::from(request);
         request.header.flags = NLM_F_REQUEST | flags;
-        let closed = || io::Error::new(io::ErrorKind::NotConnected, "the netlink connection is closed");
-        let mut stream = self.handle.clone().request(request).map_err(|_| closed())?;
+        let mut stream = self.handle.request(request).map_err(io::Error::other)?;
         let mut answers = Vec::new();
-        let mut consistent = true;
         while let Some(answer) = stream.next().await {
-            consistent &= answer.header.flags & NLM_F_DUMP_INTR == 0;
-            match answer.payload {
-                NetlinkPayload::InnerMessage(message) => answers.push(message),
-                NetlinkPayload::Error(error) => return Err(error.to_io()),
-                _ => {}
+            match answer.map(|answer| answer.payload) {
+                Ok(NetlinkPayload::InnerMessage(message)) => answers.push(message),
+                Ok(NetlinkPayload::Error(error)) | Err(Error::NetlinkError(error)) => {
+                    return Err(error.to_io());
+                }
+                Ok(_) => {}
+                Err(Error::IncompleteDump) => return Ok(None),
+                // An interface or a route of an exotic kind must not hide all others.
+                Err(Error::NetlinkProtoError(error @ NetlinkProtoError::MalformedMessage { .. })) => {
+                    tracing::debug!(%error, "cannot parse a netlink answer");
+                }
+                Err(error) => return Err(io::Error::other(error)),
             }
         }
-        Ok(consistent.then_some(answers))
+        Ok(Some(answers))
     }
 }

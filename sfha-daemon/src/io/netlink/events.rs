@@ -88,14 +88,15 @@ pub(super) async fn watch(netlink: Netlink) -> io::Result<mpsc::Receiver<NetEven
 type Messages = futures_util::stream::BoxStream<'static, NetlinkMessage<RouteNetlinkMessage>>;
 
 async fn subscribe(netlink: &Netlink) -> io::Result<Messages> {
-    let (mut connection, _, messages) = rtnetlink::new_multicast_connection(&GROUPS)?;
-    let socket = connection.socket_mut().socket_mut();
+    let (connection, _, messages) = rtnetlink::new_multicast_connection(&GROUPS)?;
+    let socket = connection.socket_ref().socket_ref();
     if let Err(error) = setsockopt(&socket, sockopt::RcvBufForce, &RECEIVE_BUFFER_BYTES) {
         tracing::warn!(%error, "cannot enlarge the netlink receive buffer, events may be lost under load");
     }
     netlink.lock().await.renewals.ignore_own_changes(&socket)?;
     tokio::spawn(connection);
-    Ok(messages.map(|(message, _)| message).boxed())
+    // An error is the last item of the stream, and the watcher subscribes again when the stream ends.
+    Ok(messages.filter_map(async |item| item.ok().map(|(message, _)| message)).boxed())
 }
 
 struct Watcher {

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use ipnet::IpNet;
 use netlink_packet_route::AddressFamily;
 use netlink_packet_route::address::{
-    AddressAttribute, AddressFlags, AddressHeaderFlags, AddressMessage, AddressProtocol, CacheInfo,
+    AddressAttribute, AddressCacheInfo, AddressFlags, AddressHeaderFlags, AddressMessage, AddressProtocol,
 };
 use netlink_packet_route::route::{RouteAddress, RouteAttribute, RouteHeader, RouteMessage, RouteType};
 
@@ -107,7 +107,7 @@ impl Ownership {
             (None, true) => false,
             (None, false) => looks_like_vip(message, address) && vips.contains(&interface, address.addr()),
         };
-        let duplicate = flags(message).contains(AddressFlags::Dadfailed);
+        let duplicate = flags(message).contains(AddressFlags::DadFailed);
         Some(Address { index, interface, address, ours, duplicate })
     }
 }
@@ -116,7 +116,7 @@ impl Ownership {
 fn looks_like_vip(message: &AddressMessage, address: IpNet) -> bool {
     let flags = flags(message);
     address.prefix_len() == address.max_prefix_len()
-        && (flags.contains(AddressFlags::Noprefixroute) || message.header.index == LOOPBACK_INDEX)
+        && (flags.contains(AddressFlags::NoPrefixRoute) || message.header.index == LOOPBACK_INDEX)
         && !flags.contains(AddressFlags::Permanent)
 }
 
@@ -167,15 +167,15 @@ pub(super) fn address_message(index: u32, address: IpNet, lifetime_secs: Option<
     if let Some(seconds) = lifetime_secs {
         // FRR 10 does not count an address with this flag as connected, and so does not announce it.
         let mut flags =
-            if index == LOOPBACK_INDEX { AddressFlags::empty() } else { AddressFlags::Noprefixroute };
+            if index == LOOPBACK_INDEX { AddressFlags::empty() } else { AddressFlags::NoPrefixRoute };
         if address.addr().is_ipv6() {
             // sfha detects duplicates itself. The kernel would keep the address tentative, and so unusable, for a
             // second.
-            flags |= AddressFlags::Nodad;
-            message.header.flags = AddressHeaderFlags::Nodad;
+            flags |= AddressFlags::NoDad;
+            message.header.flags = AddressHeaderFlags::NoDad;
         }
         message.attributes.push(AddressAttribute::Flags(flags));
-        let mut lifetime = CacheInfo::default();
+        let mut lifetime = AddressCacheInfo::default();
         lifetime.ifa_valid = seconds;
         // A preferred IPv6 VIP could be selected as source address instead of the node's own (RFC 6724 §5, rule 8:
         // longest matching prefix), and these connections would break when the VIP moves. A deprecated address
@@ -257,7 +257,7 @@ fn ip(address: &RouteAddress) -> Option<IpAddr> {
     }
 }
 
-/// netdevice(7), `SIOCGIFNAME`: cheaper than a netlink request, and the answer cannot be lost. nix 0.31 returns an
+/// netdevice(7), `SIOCGIFNAME`: cheaper than a netlink request, and the answer cannot be lost. nix returns an
 /// empty name instead of an error if the interface does not exist.
 pub(super) fn interface_name(index: u32) -> Option<String> {
     let name = nix::net::if_::if_indextoname(index).ok()?;

@@ -5,13 +5,12 @@ use std::net::IpAddr;
 use std::os::fd::AsFd;
 
 use netlink_packet_core::{
-    NLM_F_ACK, NLM_F_DUMP, NLM_F_DUMP_INTR, NLM_F_MULTIPART, NLM_F_REQUEST, NetlinkBuffer, NetlinkMessage,
-    NetlinkPayload,
+    Emitable as _, NLM_F_ACK, NLM_F_DUMP, NLM_F_DUMP_INTR, NLM_F_MULTIPART, NLM_F_REQUEST, NetlinkBuffer,
+    NetlinkMessage, NetlinkPayload,
 };
 use netlink_packet_route::RouteNetlinkMessage;
 use netlink_packet_route::address::AddressMessage;
 use netlink_packet_route::link::{LinkAttribute, LinkFlags, LinkInfo as LinkInfoAttribute, LinkMessage};
-use rtnetlink::sys::protocols::NETLINK_ROUTE;
 use rtnetlink::sys::{Socket, SocketAddr};
 use rustix::net::netdevice;
 use socket2::SockRef;
@@ -34,19 +33,20 @@ const PORT_OFFSET: u32 = 12;
 pub(super) struct Batch(Vec<u8>);
 
 impl Batch {
-    pub fn add(&mut self, message: RouteNetlinkMessage, flags: u16) {
-        self.0.extend(encode(message, flags, 0));
+    /// Returns `false` for a message that cannot be encoded.
+    pub fn add(&mut self, message: RouteNetlinkMessage, flags: u16) -> bool {
+        encode(message, flags, 0).map(|bytes| self.0.extend(bytes)).is_ok()
     }
 }
 
-fn encode(message: RouteNetlinkMessage, flags: u16, sequence: u32) -> Vec<u8> {
+/// Fails with `EINVAL`, as the kernel would, for a value that does not fit its attribute.
+fn encode(message: RouteNetlinkMessage, flags: u16, sequence: u32) -> io::Result<Vec<u8>> {
     let mut request = NetlinkMessage::from(message);
     request.header.flags = NLM_F_REQUEST | flags;
     request.header.sequence_number = sequence;
-    request.finalize();
-    let mut bytes = vec![0; request.buffer_len()];
-    request.serialize(&mut bytes);
-    bytes
+    let mut bytes = Vec::new();
+    request.emit(&mut bytes).map_err(|_| io::Error::from_raw_os_error(libc::EINVAL))?;
+    Ok(bytes)
 }
 
 /// A socket for such requests.
@@ -59,11 +59,11 @@ pub(super) struct Requests {
 
 impl Requests {
     pub fn open() -> io::Result<Self> {
-        let mut socket = Socket::new(NETLINK_ROUTE)?;
+        let socket = Socket::new(libc::NETLINK_ROUTE)?;
         let port = socket.bind_auto()?.port_number();
         socket.connect(&SocketAddr::new(0, 0))?;
-        socket.set_non_blocking(true)?;
-        Ok(Self { socket, port, sequence: 0, answer: Vec::new() })
+        socket.set_nonblocking(true)?;
+        Ok(Self { socket, port, sequence: 0, answer: vec![0; MAX_DATAGRAM_BYTES] })
     }
 
     /// Sends a request without a result. `operation` is used in errors.
@@ -80,7 +80,7 @@ impl Requests {
     pub fn send_batch(&mut self, batch: &Batch) -> bool {
         let mut is_done = batch.0.is_empty() || self.socket.send(&batch.0, 0).is_ok();
         loop {
-            match self.socket.recv(&mut [0; 1].as_mut_slice(), 0) {
+            match self.socket.recv(&mut [0; 1], 0) {
                 Err(error) if error.raw_os_error() != Some(libc::ENOBUFS) => {
                     return is_done && error.kind() == io::ErrorKind::WouldBlock;
                 }
@@ -167,15 +167,13 @@ impl Requests {
         flags: u16,
     ) -> io::Result<Option<Vec<RouteNetlinkMessage>>> {
         self.sequence = self.sequence.wrapping_add(1);
-        self.socket.send(&encode(message, flags, self.sequence), 0)?;
+        self.socket.send(&encode(message, flags, self.sequence)?, 0)?;
         let (mut answers, mut consistent) = (Vec::new(), true);
         loop {
-            self.answer.clear();
-            self.answer.reserve(MAX_DATAGRAM_BYTES);
-            self.socket.recv(&mut self.answer, 0)?;
-            let mut rest = self.answer.as_slice();
+            let received = self.socket.recv(&mut self.answer, 0)?;
+            let mut rest = &self.answer[..received];
             while !rest.is_empty() {
-                let head = NetlinkBuffer::new_checked(rest).map_err(io::Error::other)?;
+                let head = NetlinkBuffer::new(rest).map_err(io::Error::other)?;
                 let length = usize::try_from(head.length()).unwrap_or(usize::MAX).next_multiple_of(4);
                 let (sequence, flags) = (head.sequence_number(), head.flags());
                 let answer = NetlinkMessage::<RouteNetlinkMessage>::deserialize(rest);
@@ -188,7 +186,7 @@ impl Requests {
                 let last = flags & NLM_F_MULTIPART == 0;
                 match answer.map(|answer| answer.payload) {
                     Ok(NetlinkPayload::InnerMessage(answer)) => answers.push(answer),
-                    Ok(NetlinkPayload::Error(error)) if error.code.is_some() => return Err(error.to_io()),
+                    Ok(NetlinkPayload::Error(error)) if !error.is_ack() => return Err(error.to_io()),
                     Ok(NetlinkPayload::Error(_) | NetlinkPayload::Done(_)) => {
                         return Ok(consistent.then_some(answers));
                     }
@@ -274,7 +272,7 @@ mod tests {
             // Errors are reported as for other requests.
             ip("link del v0");
             let refused = netlink.vip_put(&mut seen, "v0", VIP, None, 30).await;
-            assert!(matches!(refused, Err(super::super::NetlinkError::NoInterface { .. })), "{refused:?}");
+            std::assert_matches!(refused, Err(super::super::NetlinkError::NoInterface { .. }));
         });
     }
 }

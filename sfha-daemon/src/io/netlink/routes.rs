@@ -69,7 +69,7 @@ impl Netlink {
         let mut inner = self.lock().await;
         let mut message = message(inner.index(interface)?, vip, route, route.via);
         // Any.
-        message.header.scope = RouteScope::NoWhere;
+        message.header.scope = RouteScope::Nowhere;
         inner.delete(message)
     }
 
@@ -123,17 +123,15 @@ fn address(address: IpAddr) -> RouteAddress {
 fn message(index: u32, vip: IpAddr, route: &Route, gateway: Option<IpAddr>) -> RouteMessage {
     let table = route.table.unwrap_or(RouteHeader::RT_TABLE_MAIN.into());
     let mut message = RouteMessage::default();
-    message.header = RouteHeader {
-        address_family: if vip.is_ipv4() { AddressFamily::Inet } else { AddressFamily::Inet6 },
-        destination_prefix_length: route.to.as_ref().map_or(0, IpNet::prefix_len),
-        table: u8::try_from(table).unwrap_or(RouteHeader::RT_TABLE_UNSPEC),
-        protocol: RouteProtocol::from(TAG),
-        scope: if gateway.is_some() { RouteScope::Universe } else { RouteScope::Link },
-        kind: RouteType::Unicast,
-        // The gateway's network need not be on the interface: a VIP has none of its own.
-        flags: if gateway.is_some() { RouteFlags::Onlink } else { RouteFlags::empty() },
-        ..RouteHeader::default()
-    };
+    let header = &mut message.header;
+    header.address_family = if vip.is_ipv4() { AddressFamily::Inet } else { AddressFamily::Inet6 };
+    header.destination_prefix_length = route.to.as_ref().map_or(0, IpNet::prefix_len);
+    header.table = u8::try_from(table).unwrap_or(RouteHeader::RT_TABLE_UNSPEC);
+    header.protocol = RouteProtocol::from(TAG);
+    header.scope = if gateway.is_some() { RouteScope::Universe } else { RouteScope::Link };
+    header.kind = RouteType::Unicast;
+    // The gateway's network need not be on the interface: a VIP has none of its own.
+    header.flags = if gateway.is_some() { RouteFlags::OnLink } else { RouteFlags::empty() };
     let metric = route.metric.or((!vip.is_ipv4()).then_some(IPV6_METRIC));
     message.attributes.extend(route.to.map(|to| RouteAttribute::Destination(address(to.addr()))));
     message.attributes.extend(gateway.map(|gateway| RouteAttribute::Gateway(address(gateway))));

@@ -81,8 +81,7 @@ impl Renewal<'_> {
     pub fn add(&mut self, interface: &str, address: IpAddr, label: Option<&str>, lifetime_secs: u32) -> bool {
         let Some(&index) = self.indices.get(&(address, interface)) else { return false };
         self.batch
-            .add(vip_message(index, interface, address, label, lifetime_secs), NLM_F_CREATE | NLM_F_REPLACE);
-        true
+            .add(vip_message(index, interface, address, label, lifetime_secs), NLM_F_CREATE | NLM_F_REPLACE)
     }
 
     /// Returns whether all were renewed.

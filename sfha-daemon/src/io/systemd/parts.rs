@@ -74,7 +74,7 @@ impl Systemd {
 
 /// The control group of a slice (systemd.slice(5)): `a-b.slice` is inside `a.slice`.
 fn slice_path(slice: &str) -> String {
-    let stem = slice.strip_suffix(".slice").unwrap_or(slice);
+    let stem = slice.trim_suffix(".slice");
     let ends = stem.match_indices('-').map(|(at, _)| at).chain([stem.len()]);
     ends.filter(|end| *end > 0 && stem != "-").map(|end| format!("/{}.slice", &stem[..end])).collect()
 }

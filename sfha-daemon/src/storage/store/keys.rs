@@ -54,7 +54,7 @@ pub fn save_next_key(paths: &Paths, key: &PrivateKey) -> Result<(), Failure> {
 }
 
 fn text(key: &PrivateKey) -> Zeroizing<String> {
-    Zeroizing::new(format!("{}\n", &*key.to_base64()))
+    Zeroizing::new(format!("{}\n", *key.to_base64()))
 }
 
 fn save_public(paths: &Paths, key: &PrivateKey) -> Result<(), Failure> {
@@ -225,7 +225,7 @@ mod tests {
     #[test]
     fn damaged_and_open_key_files_are_refused_and_not_changed() {
         let secret = PrivateKey::generate().unwrap().to_base64();
-        let whole = format!("{}\n", &*secret);
+        let whole = format!("{}\n", *secret);
         let cases: [(&[u8], u32, ErrorCode); 6] = [
             (b"", 0o600, ErrorCode::FileInvalid),
             (&whole.as_bytes()[..20], 0o600, ErrorCode::FileInvalid),

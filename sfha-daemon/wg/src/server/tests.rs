@@ -74,7 +74,7 @@ async fn a_stale_socket_is_replaced_and_one_in_use_is_not() {
     assert_eq!(socket.metadata().unwrap().permissions().mode() & 0o777, 0o600);
 
     let error = Server::bind(directory.path(), "wg0").unwrap_err();
-    assert!(matches!(error, ServerError::InUse { .. }), "{error:?}");
+    std::assert_matches!(error, ServerError::InUse { .. });
     drop(server);
     assert!(!socket.exists());
 }

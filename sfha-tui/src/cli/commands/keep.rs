@@ -4,7 +4,7 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use sfha_proto::ErrorCode;
 use sfha_proto::documents::{Backup, Report, Restore, versioned};
 
@@ -18,7 +18,7 @@ use crate::text::{paint, t};
 
 pub fn report(global: &Global, file: Option<PathBuf>) -> Result<(), Problem> {
     let (path, parts) =
-        archives::report(&file.unwrap_or_else(|| archives::report_name(&Zoned::now()).into()))?;
+        archives::report(&file.unwrap_or_else(|| archives::report_name(&ZonedDateTime::now()).into()))?;
     show(global, &versioned(Report { path: &path, parts }), |_, _| {
         t!("done-report", path = path.as_str()) + "\n"
     })

@@ -128,13 +128,13 @@ pub fn chain(app: &App, item: &Item, width: usize) -> Vec<Line<'static>> {
 }
 
 fn today(app: &App, event: &Event) -> bool {
-    let day = |at: jiff::Timestamp| at.to_zoned(app.zone.clone()).date();
+    let day = |at: jiff::Timestamp| at.to_zoned_datetime(app.zone.clone()).date();
     day(event.at) == day(app.now)
 }
 
 /// The time of day, with the date if any event shown is from another day.
 fn time(app: &App, event: &Event, dated: bool) -> String {
-    let at = event.at.to_zoned(app.zone.clone());
+    let at = event.at.to_zoned_datetime(app.zone.clone());
     match (today(app, event), current()) {
         (true, _) if dated => at.strftime("   %H:%M:%S").to_string(),
         (true, _) => at.strftime("%H:%M:%S").to_string(),

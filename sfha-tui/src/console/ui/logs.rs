@@ -82,7 +82,7 @@ impl LogFormatter for Lines {
     fn format(&self, width: usize, record: &ExtLogRecord) -> Vec<Line<'_>> {
         // The daemon's time; see `app::logs::record`.
         let at = record.file().and_then(|time| time.parse::<Timestamp>().ok());
-        let at = at.map(|at| at.to_zoned(self.zone.clone()).strftime("%H:%M:%S").to_string());
+        let at = at.map(|at| at.to_zoned_datetime(self.zone.clone()).strftime("%H:%M:%S").to_string());
         let (word, style) = match record.level {
             Level::Error => ("ERROR", self.tones[0]),
             Level::Warn => ("WARN ", self.tones[1]),

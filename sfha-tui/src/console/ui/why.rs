@@ -180,7 +180,7 @@ fn latest(app: &App, kind: Topic, name: &str, reasons: &mut Vec<(Tone, String)>)
     let root =
         app.feed.events.chain(event.id).first().map(|(_, root)| *root).filter(|root| root.id != event.id);
     for event in std::iter::once(event).chain(root) {
-        let time = event.at.to_zoned(app.zone.clone()).strftime("%H:%M:%S").to_string();
+        let time = event.at.to_zoned_datetime(app.zone.clone()).strftime("%H:%M:%S").to_string();
         reasons.push((event.tone.min(Tone::Warn), t!("why-event", time = time, text = event.text.as_str())));
     }
 }

@@ -33,6 +33,7 @@ impl Host {
         let listener = TcpListener::bind(address).context("no port for the Proxmox stand-in")?;
         let identity = authority.identity(&["localhost".to_owned(), address.ip().to_string()])?;
         let fingerprint = fingerprint(&identity.certificate);
+        #[expect(deprecated, reason = "sfha uses this provider, too")]
         let tls = ServerConfig::builder_with_provider(rustls::crypto::ring::default_provider().into())
             .with_safe_default_protocol_versions()?
             .with_no_client_auth()

@@ -97,9 +97,9 @@ async fn redirects_are_not_followed_and_long_answers_are_not_read() {
 
 #[tokio::test]
 async fn an_untrusted_certificate_is_refused() {
-    let _ = rustls::crypto::ring::default_provider().install_default();
     let made = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
-    let config = rustls::ServerConfig::builder().with_no_client_auth();
+    let config = rustls::ServerConfig::builder_with_provider(sfha_carriers::client::tls_provider().into());
+    let config = config.with_safe_default_protocol_versions().unwrap().with_no_client_auth();
     let config = config.with_single_cert(vec![made.cert.into()], made.signing_key.into()).unwrap();
     let listener = listener();
     let url = format!("https://localhost:{}", listener.local_addr().unwrap().port());

@@ -135,7 +135,7 @@ impl AgreedLedger {
             GroupMessage::Released { name, to } => {
                 // Only the plan knows whether a resource that is kept apart from others may go to a node now.
                 let is_planned = state.order().never_with(&name).next().is_some();
-                let candidates = Some(&candidates).filter(|_| confirmed && !is_planned);
+                let candidates = (confirmed && !is_planned).then_some(&candidates);
                 self.ledger.released(&name, from, to, candidates);
             }
             GroupMessage::Take { name } => {

@@ -45,7 +45,7 @@ struct Early {
 impl Handovers {
     /// The members have agreed on a ledger.
     pub(crate) fn new_ledger(&mut self, round: Round, supported: bool) {
-        self.round = Some(round).filter(|_| supported);
+        self.round = supported.then_some(round);
         self.releases.clear();
     }
 

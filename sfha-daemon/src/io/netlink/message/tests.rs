@@ -61,16 +61,16 @@ fn only_addresses_with_the_tag_belong_to_sfha() {
         assert!(!ours(&ownership, &message, &vips), "{other}");
     }
     // Another program has replaced the address since it was listed.
-    assert!(!ours(&ownership, &untagged(VIP, AddressFlags::Noprefixroute), &vips));
+    assert!(!ours(&ownership, &untagged(VIP, AddressFlags::NoPrefixRoute), &vips));
 }
 
 #[test]
 fn without_tags_the_state_file_decides_for_addresses_that_look_like_vips() {
     let ownership = old_kernel();
     let listed = state("eth0 192.0.2.100\neth0 fd00::100\n");
-    let flags = AddressFlags::Noprefixroute;
+    let flags = AddressFlags::NoPrefixRoute;
     assert!(ours(&ownership, &untagged(VIP, flags), &listed));
-    assert!(ours(&ownership, &untagged("fd00::100/128", flags | AddressFlags::Nodad), &listed));
+    assert!(ours(&ownership, &untagged("fd00::100/128", flags | AddressFlags::NoDad), &listed));
 
     assert!(!ours(&ownership, &untagged("192.0.2.101/32", flags), &listed), "not listed");
     assert!(!ours(&ownership, &untagged(VIP, flags), &state("eth1 192.0.2.100\n")), "other interface");

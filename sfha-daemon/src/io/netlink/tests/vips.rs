@@ -47,7 +47,7 @@ fn one_snapshot_serves_several_vips_and_other_addresses_are_not_touched() {
         // Another program adds the address after the snapshot.
         ip(&format!("addr add {V4}/32 dev v0"));
         let refused = netlink.vip_put(&mut seen, "v0", V4, None, LIFETIME).await;
-        assert!(matches!(refused, Err(NetlinkError::AddressTaken { .. })), "{refused:?}");
+        std::assert_matches!(refused, Err(NetlinkError::AddressTaken { .. }));
         assert_eq!(address("v0", V4).unwrap()["valid_life_time"], u32::MAX);
         // Another program removes the VIP after the snapshot.
         netlink.vip_put(&mut seen, "v0", V6, None, LIFETIME).await.unwrap();

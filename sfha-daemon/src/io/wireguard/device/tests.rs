@@ -64,7 +64,7 @@ fn an_invalid_interface_name_is_an_error() {
     in_namespace(async || {
         for name in ["", "a/b", "sixteen-letters-"] {
             let error = Device::ensure(name, 1420, no_start).await.unwrap_err();
-            assert!(matches!(error, WireguardError::InvalidName { .. }), "{error:?}");
+            std::assert_matches!(error, WireguardError::InvalidName { .. });
         }
     });
 }

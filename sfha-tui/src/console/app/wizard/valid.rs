@@ -40,9 +40,9 @@ pub(super) fn validate(app: &App, field: &Field) -> Result<(), Complaint> {
         }
         Name::Cluster | Name::Here => name(&value),
         Name::Expires => values::duration(&value).map(drop).map_err(sentence),
-        Name::Until => {
-            values::until_from(&value, &app.now.to_zoned(app.zone.clone())).map(drop).map_err(sentence)
-        }
+        Name::Until => values::until_from(&value, &app.now.to_zoned_datetime(app.zone.clone()))
+            .map(drop)
+            .map_err(sentence),
         Name::MeshIp => {
             let ip: IpAddr =
                 values::ip(&value).map_err(sentence)?.parse().map_err(|_| Complaint(t!("wrong-empty")))?;
@@ -150,7 +150,7 @@ fn endpoint(value: &str) -> Result<(), Complaint> {
     if value.contains(char::is_whitespace) {
         return Err(Complaint(t!("wrong-endpoint")));
     }
-    let bare = value.strip_prefix('[').and_then(|it| it.strip_suffix(']')).unwrap_or(value);
+    let bare = value.strip_circumfix('[', ']').unwrap_or(value);
     if bare.parse::<IpAddr>().is_ok() {
         return Ok(());
     }

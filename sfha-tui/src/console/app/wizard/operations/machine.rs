@@ -48,7 +48,9 @@ pub static BACKUP: Operation = Operation {
     right: Right::Root,
     offered: is_member,
     fields: |app, _| {
-        file_field(&app.now.to_zoned(app.zone.clone()).strftime("sfha-backup-%Y%m%d.json").to_string())
+        file_field(
+            &app.now.to_zoned_datetime(app.zone.clone()).strftime("sfha-backup-%Y%m%d.json").to_string(),
+        )
     },
     plan: |_, wizard| vec![written(wizard), (Tone::Warn, t!("done-backup-secret"))],
     job: Some(|_, wizard| Job::Backup(wizard.text(Name::File).into())),
@@ -60,7 +62,7 @@ pub static REPORT: Operation = Operation {
     about: |_| t!("about-report"),
     right: Right::Root,
     offered: is_member,
-    fields: |app, _| file_field(&report_name(&app.now.to_zoned(app.zone.clone()))),
+    fields: |app, _| file_field(&report_name(&app.now.to_zoned_datetime(app.zone.clone()))),
     plan: |_, wizard| vec![written(wizard)],
     job: Some(|_, wizard| Job::Report(wizard.text(Name::File).into())),
     ..Operation::DEFAULT

@@ -48,6 +48,7 @@ fn begins(wizard: &Wizard) -> bool {
 }
 
 fn end(app: &App, wizard: &Wizard) -> Option<Timestamp> {
-    let left = values::until_from(&wizard.value(Name::Until)?, &app.now.to_zoned(app.zone.clone())).ok()?;
+    let left =
+        values::until_from(&wizard.value(Name::Until)?, &app.now.to_zoned_datetime(app.zone.clone())).ok()?;
     app.now.checked_add(left).ok()
 }
