@@ -51,6 +51,17 @@ impl Console {
         self.0.see(wanted, 3 * MAX_WAIT).unwrap_or_else(|error| panic!("{error:#}"));
     }
 
+    /// Scrolls a long plan down, line by line, until it shows the text.
+    fn scroll_to(&mut self, wanted: &str) {
+        let below = |shown: &str| Some(shown.split_once("▼ + ")?.1.split_once(' ')?.0.to_owned());
+        while !self.0.shown().contains(wanted) {
+            let before = below(&self.0.shown());
+            self.press(DOWN);
+            let moved = self.0.wait(MAX_WAIT, |shown| below(shown) != before);
+            moved.unwrap_or_else(|error| panic!("{wanted:?} is not in the plan: {error:#}"));
+        }
+    }
+
     fn close(&mut self) {
         self.press(ESC);
         self.0.wait(MAX_WAIT, |shown| !shown.contains('╭')).unwrap();

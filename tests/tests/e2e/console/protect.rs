@@ -270,7 +270,10 @@ fn a_whole_server_is_protected_by_one_wizard_on_debian_13() {
     console.press("p");
     console.see(&["Tous les projets Compose"]);
     console.press("\r\r\r\r512M\r");
-    console.see_later(&["basculeront ensemble", "partagé par"]);
+    // The warnings come first, and fill a screen of 24 lines.
+    console.see_later(&["Ces tâches cron ne basculent pas", "▼"]);
+    console.scroll_to("basculeront ensemble");
+    console.scroll_to("partagé par");
     console.confirm();
     console.0.see(&["● Tout va bien."], 15 * MAX_WAIT).unwrap();
     console.close();
