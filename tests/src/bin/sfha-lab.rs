@@ -252,7 +252,7 @@ fn hold(up: &Up) -> Result<()> {
         options = options.with_volatile_disks();
     }
     if let Some(root) = &up.system {
-        options = options.of_system(root);
+        options = options.of_system(root.canonicalize().with_context(|| root.display().to_string())?);
     }
     for package in &up.deb {
         options = options.package(package);
