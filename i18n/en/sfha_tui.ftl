@@ -76,7 +76,7 @@ service-container = { $problem ->
         [stopped] container { $name } was stopped outside sfha
         [removed] container { $name } was removed outside sfha
         [waiting] container { $name } waits for another container
-        [no-data] container { $name } waits for its files
+        [no-data] container { $name } lacks its files
         [no-image] container { $name } waits for the image that last wrote its files
         [emptied] a Docker volume was emptied while container { $name } waited
        *[unhealthy] container { $name } is unhealthy
@@ -692,6 +692,7 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [no-volume] no service of this name has a volume. A shared folder belongs to a service of its own. To list the volumes: sfha volume list
         [no-snapshot] no node has this snapshot. To list them: sfha volume list
         [snapshot-elsewhere] the node that runs the service, or ran it last, does not have it. First move the service to the node that does: sfha failover SERVICE --to NODE
+        [snapshot-image] the snapshot needs a version of this image that no online node has. Load that version or choose another snapshot. To restore the files anyway, first stop the service.
         [not-kept] name a snapshot that begins with kept-; the others expire by themselves. To list them: sfha volume list
         [source] “replicas.source” must name the node that has the data, and “only” must include it.
         [source-is-old] { $name } last ran on { $node }, whose data may be newer. Name that node. To start from other data, use “sfha service add” where it is.

@@ -78,7 +78,7 @@ service-container = { $problem ->
         [stopped] conteneur { $name } arrêté en dehors de sfha
         [removed] conteneur { $name } supprimé en dehors de sfha
         [waiting] conteneur { $name } en attente d’un autre conteneur
-        [no-data] conteneur { $name } en attente de ses fichiers
+        [no-data] conteneur { $name } privé de ses fichiers
         [no-image] conteneur { $name } en attente de l’image qui a écrit ses fichiers en dernier
         [emptied] volume Docker vidé pendant l’attente du conteneur { $name }
        *[unhealthy] contrôle de santé du conteneur { $name } en échec
@@ -708,6 +708,7 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [no-volume] aucun service de ce nom n’a de volume. Un dossier partagé appartient à un service distinct. Pour lister les volumes : sfha volume list
         [no-snapshot] aucun nœud n’a cet instantané. Pour les lister : sfha volume list
         [snapshot-elsewhere] le nœud qui exécute le service, ou l’a exécuté en dernier, ne l’a pas. Déplacez d’abord le service vers le nœud qui l’a : sfha failover SERVICE --to NŒUD
+        [snapshot-image] l’instantané a besoin d’une version de cette image qu’aucun nœud en ligne ne possède. Chargez cette version ou choisissez un autre instantané. Pour restaurer les fichiers malgré tout, arrêtez d’abord le service.
         [not-kept] indiquez un instantané qui commence par kept- ; les autres expirent d’eux-mêmes. Pour les lister : sfha volume list
         [source] « replicas.source » doit désigner le nœud qui détient les données, et « only » doit l’inclure.
         [source-is-old] { $name } tournait en dernier sur { $node }, dont les données sont peut-être plus récentes. Indiquez ce nœud. Pour partir d’autres données, lancez « sfha service add » là où elles sont.

@@ -57,6 +57,7 @@ mod readiness;
 mod reason;
 mod record;
 mod run;
+mod snapshots;
 mod standing;
 mod supervision;
 mod surroundings;
@@ -76,6 +77,7 @@ use notes::{Note, Settings};
 pub use readiness::{Findings, watch_projects};
 use record::{Record, Stop};
 pub use run::{Step, execute};
+pub use snapshots::built_images;
 pub use version::{Version, Versions};
 pub(crate) use version::{fetched_name, has_room_for, local_image};
 
@@ -92,6 +94,11 @@ fn file_in_volume(stem: &str, name: &str, files: &Files) -> Option<PathBuf> {
     let volume = files.volume.as_ref()?;
     let file = if volume == name { format!("{stem}.json") } else { format!("{stem}.{name}.json") };
     Some([HOME, volume, "live", &file].iter().collect())
+}
+
+/// Where a replicated project has its [`Record`].
+fn record_file(name: &str, files: &Files) -> Option<PathBuf> {
+    file_in_volume("sfha-containers", name, files)
 }
 
 /// Only the kernel proves that a control group has no process: the group is empty, or has been removed.
@@ -273,7 +280,7 @@ impl Project {
             replicated: files.replicated.clone(),
             approval_file: Some(self.approval_file(name, files)),
             hosts_file: file_in_volume("sfha-unreplicated", name, files),
-            record_file: file_in_volume("sfha-containers", name, files),
+            record_file: record_file(name, files),
             readable_file: file_in_volume("sfha-last-project", name, files),
             own_volume: service.volume().map(|_| [HOME, name, "live"].iter().collect()),
             own_folders: service.replicated_folders().to_vec(),

@@ -4,9 +4,10 @@ mod book;
 mod runner;
 
 use sfha_config::settings::set_vip;
-use sfha_core::Command;
 use sfha_core::operation::{self, begin_restore, begin_rolling};
+use sfha_core::refusal::invalid;
 use sfha_core::state::operation::{Addition, Precopy, Task};
+use sfha_core::{Command, NodeId};
 use sfha_proto::compat::Feature;
 use sfha_proto::drill::{DRILL, DrillParams, DrillReport};
 use sfha_proto::message::{AdditionParams, Begun, NameParams};
@@ -17,14 +18,38 @@ use sfha_proto::{ErrorCode, Failure};
 
 use self::book::Book;
 pub use self::runner::keep;
+use super::inspect_requests::ask;
 use super::{cluster_requests, examine, new_service, volume_requests};
 use crate::actuators::volume;
+use crate::io::docker::images::Image;
 use crate::lifecycle::runtime::Runtime;
+use crate::peers::inspect::Question;
 
 pub(super) async fn restore(runtime: &Runtime, params: SnapshotParams) -> Result<Begun, Failure> {
     let node = volume_requests::pin(runtime, &params).await?;
+    check_images(runtime, node, &params).await?;
     let task = begin_restore(&runtime.core.state(), &params.name, node, params.snapshot)?;
     if params.dry_run { Ok(Begun::default()) } else { begin(runtime, &params.name, task).await }
+}
+
+/// Refuses to stop a project for a snapshot whose image is gone. A node that is older or cannot tell refuses nothing.
+async fn check_images(runtime: &Runtime, primary: NodeId, params: &SnapshotParams) -> Result<(), Failure> {
+    let (state, status) = (runtime.core.state(), runtime.status());
+    if state.stopped.contains(&params.name) {
+        return Ok(());
+    }
+    let question = Question::BuiltImages { volume: params.name.clone(), snapshot: params.snapshot.clone() };
+    let built: Vec<(String, Box<Image>)> =
+        ask(runtime, &state.node_name(primary), question).await.unwrap_or_default();
+    'images: for (name, image) in built {
+        for node in status.nodes.iter().filter(|it| it.daemon && state.allows(&params.name, it.id)) {
+            if !ask(runtime, &node.name, Question::LacksImage(image.clone())).await.unwrap_or(false) {
+                continue 'images;
+            }
+        }
+        return Err(invalid("image", &name, "snapshot-image"));
+    }
+    Ok(())
 }
 
 pub(super) async fn restart_copies(runtime: &Runtime, params: NameParams) -> Result<Begun, Failure> {

@@ -18,12 +18,14 @@ use tokio::time::Instant;
 use super::api::Request;
 use super::client::{self, Server};
 use super::limits::{MAX_BURST, REFILL_INTERVAL};
-use crate::actuators::compose::Project;
+use crate::actuators::compose::{Project, built_images};
 use crate::actuators::{driver, probes};
 use crate::inspect::log::{Range, Subject};
 use crate::inspect::{self, Task, addresses};
+use crate::io::docker::images::{self, Image};
 use crate::io::systemd::Systemd;
 use crate::io::wireguard::PrivateKey;
+use crate::storage::files;
 use crate::storage::store::Node;
 
 const OPEN_TIMEOUT: Duration = Duration::from_secs(4);
@@ -39,6 +41,15 @@ pub enum Question {
     /// An operator is about to start or restart this service, which approves its files.
     /// The answer is why that service would not start again, if its node can tell.
     Restart(String),
+    /// The answer is the images of a snapshot that only nodes can provide, each with its name.
+    BuiltImages {
+        /// The service that has the volume.
+        volume: String,
+        /// As `sfha volume list` names it.
+        snapshot: String,
+    },
+    /// The answer is whether the node's Docker lacks this image. A node whose Docker does not answer cannot tell.
+    LacksImage(Box<Image>),
     /// The answer is the error of a health check with this target, if it fails.
     Check {
         /// A URL may hold a password.
@@ -94,6 +105,13 @@ impl Question {
                 }
                 return encoded(&obstacle);
             }
+            Self::BuiltImages { volume, snapshot } => {
+                let state = state.clone();
+                return encoded(
+                    &files::off_loop(move || Ok(built_images(&state, &volume, &snapshot))).await?,
+                );
+            }
+            Self::LacksImage(image) => return encoded(&matches!(images::find(&image).await, Ok(None))),
             Self::Check { target, name, timeout_ms } => {
                 let old = name.and_then(|it| state.checks.get(&it));
                 let check = sfha_config::settings::with_target(old, target.reveal(), None)?;

@@ -309,6 +309,13 @@ fn files_never_meet_an_older_image_and_go_back_with_theirs_on_debian_13() {
     home.server.cluster.node(1 - home.holder).shutdown().unwrap();
     home.run("sh /root/tools publish 4; sfha service restart site");
     home.wait("version 4", || versions(&home) == "1 2 4 ");
+
+    // No online node has the image of the last stop, so its restore is refused, and nothing stops.
+    home.run("docker image prune --force");
+    let before = home.start_of("web");
+    let refusal = home.run(&format!("! sfha volume restore site $({last_stop}) --yes"));
+    assert!(refusal.contains("that no online node has"), "{refusal}");
+    assert_eq!(home.start_of("web"), before);
     home.has_no_failure();
 
     // The owner repairs a project that has failed, and starts it by habit.

@@ -92,7 +92,7 @@ impl Watched {
         if is_stopped {
             info!(
                 service = self.container.service(),
-                "a container was stopped outside sfha, and stays stopped"
+                "a container was stopped outside sfha, so sfha does not restart it"
             );
             self.observe(Observation::StoppedByOwner);
         }

@@ -13,8 +13,8 @@ use tracing::{info, warn};
 use super::super::record::{Choice, Offer, Ran};
 use super::super::standing::{self, Dependency, Standing};
 use super::super::supervision::Observation;
-use super::super::{data, local_image, plan, reason};
-use super::{Run, recall};
+use super::super::{data, local_image, plan, reason, snapshots};
+use super::Run;
 use crate::io::docker::Container;
 use crate::io::docker::images::{self, Image};
 
@@ -75,11 +75,7 @@ impl Run<'_> {
             let slot = match standing::wait(&dependencies, self.served.contains(service), self.is_late()) {
                 _ if let Some(volume) = emptied => {
                     if self.logged.insert(volume.clone()) {
-                        let snapshot_before = recall::snapshot_before_wait(&self.settings, service);
-                        warn!(
-                            service,
-                            volume, snapshot_before, "a Docker volume was emptied while its container waited"
-                        );
+                        self.log_emptied(service, volume);
                     }
                     lacking(ContainerProblem::Emptied)
                 }
@@ -106,6 +102,17 @@ impl Run<'_> {
             self.up(&[service]).await?;
         }
         Ok(true)
+    }
+
+    /// Names the snapshot to restore. The search reads whole folders, so neither the containers nor a stop wait for it.
+    fn log_emptied(&self, service: &str, volume: String) {
+        let folder = data::replicated_volume(&volume, &self.settings.replicated).cloned();
+        let (service, place) = (service.to_owned(), self.settings.record_file.clone().zip(folder));
+        std::thread::spawn(move || {
+            let snapshot_before =
+                place.and_then(|(record, folder)| snapshots::last_with_files(&record, &service, &folder));
+            warn!(service, volume, snapshot_before, "a Docker volume was emptied while its container waited");
+        });
     }
 
     /// Returns the services that have not started, and may not be to blame.

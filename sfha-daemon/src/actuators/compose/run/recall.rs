@@ -29,19 +29,6 @@ pub async fn keep_readable(written: &Model, settings: &Settings) {
     }
 }
 
-/// The last snapshot from before a service was held back, as `sfha volume list` names it. A later one may be from the
-/// middle of a prune.
-pub fn snapshot_before_wait(settings: &Settings, service: &str) -> Option<String> {
-    let file = settings.record_file.as_ref()?;
-    let is_before = |snapshot: &fs::DirEntry| {
-        let text = fs::read(snapshot.path().join(file.file_name()?)).ok()?;
-        Some(!serde_json::from_slice::<Record>(&text).ok()?.awaited.contains_key(service))
-    };
-    let all = fs::read_dir(file.parent()?.with_file_name("snapshots")).ok()?.flatten();
-    let before = all.filter(|it| is_before(it).unwrap_or(true));
-    before.filter_map(|it| Some(it.file_name().to_str()?.rsplit_once('-')?.0.to_owned())).max()
-}
-
 impl Project {
     /// The version that ran last, if Compose cannot read the project's files, as in the middle of an edit. A plain server
     /// would boot without reading them. An operator who asks for a start gets the error instead.
