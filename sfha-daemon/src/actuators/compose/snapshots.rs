@@ -68,7 +68,7 @@ mod tests {
         const RAN: &str = "{}";
         const WAITED: &str = r#"{"awaited": {"web": ["data"]}}"#;
         // For each snapshot, its record and the number of files in the folder.
-        let cases: [(&[(&str, usize)], Option<&str>); 5] = [
+        let cases: [(&[_], _); _] = [
             (&[(RAN, 3), (RAN, 2), (WAITED, 2), (WAITED, 2), (WAITED, 0)], Some("3")),
             (&[(RAN, 2), (WAITED, 2), (WAITED, 1), (WAITED, 0)], Some("1")),
             (&[(RAN, 2), (WAITED, 0)], Some("0")),
