@@ -82,7 +82,7 @@ service-container = { $problem ->
        *[unhealthy] container { $name } is unhealthy
     }
 service-containers-stopped = to start it, use Docker or “sfha service restart { $name }”
-service-containers-emptied = “sfha service logs { $name }” names the snapshot to restore; to start without those files, run “docker compose up”
+service-containers-emptied = “sfha service logs { $name }” names the snapshot to copy the files from; to start without those files, run “docker compose up”
 service-containers-no-image = sfha is trying to fetch it; if no node or registry has it, load the image that “sfha service logs { $name }” names, or restore a snapshot of another version
 service-containers-removed = if the project is gone for good, run “sfha service remove { $name }”
 project-no-symlink = this path has to be a symbolic link to
@@ -1555,7 +1555,7 @@ not-ready-remedy = { $reason ->
         [no-volume] Create it there, with the same options: docker volume create { $name }
         [no-path] Copy it to that node.
         [no-data] Mount it there, or copy its files. To run on that folder as it is, create the file { $name }/.sfha-accept there.
-        [volume-elsewhere] The project waits for that node. Add it with --replicate instead. If each node is meant to have its own data, use --local-data with sfha service set.
+        [volume-elsewhere] The project waits for that node. To replicate its data, run “sfha service set SERVICE --replicate”. If each node is meant to have its own data, use --local-data instead.
         [old-compose] Install Compose 2 there: the package docker-compose-v2 (Ubuntu) or docker-compose-plugin (Docker's repository).
         [too-few-processors] Lower “cpus” or “cpuset” in the Compose file, and restart the service.
         [no-runtime] Install it there, and add it to /etc/docker/daemon.json.

@@ -84,7 +84,7 @@ service-container = { $problem ->
        *[unhealthy] contrôle de santé du conteneur { $name } en échec
     }
 service-containers-stopped = pour le démarrer, utilisez Docker ou « sfha service restart { $name } »
-service-containers-emptied = « sfha service logs { $name } » indique l’instantané à restaurer ; pour démarrer sans ces fichiers, lancez « docker compose up »
+service-containers-emptied = « sfha service logs { $name } » indique l’instantané d’où recopier les fichiers ; pour démarrer sans ces fichiers, lancez « docker compose up »
 service-containers-no-image = sfha tente de la récupérer ; si aucun nœud ni registre ne l’a, chargez l’image qu’indique « sfha service logs { $name } », ou restaurez un instantané d’une autre version
 service-containers-removed = si le projet est abandonné, lancez « sfha service remove { $name } »
 project-no-symlink = ce chemin doit être un lien symbolique vers
@@ -1568,7 +1568,7 @@ not-ready-remedy = { $reason ->
         [no-volume] Créez-le sur ce nœud, avec les mêmes options : docker volume create { $name }
         [no-path] Copiez-le sur ce nœud.
         [no-data] Montez-le sur ce nœud, ou copiez-y ses fichiers. Pour utiliser ce dossier tel quel, créez-y le fichier { $name }/.sfha-accept.
-        [volume-elsewhere] Le projet attend cet autre nœud. Ajoutez-le plutôt avec --replicate. Si chaque nœud doit avoir ses propres données, passez --local-data à sfha service set.
+        [volume-elsewhere] Le projet attend cet autre nœud. Pour répliquer ses données, lancez « sfha service set SERVICE --replicate ». Si chaque nœud doit avoir ses propres données, utilisez plutôt --local-data.
         [old-compose] Installez Compose 2 sur ce nœud : paquet docker-compose-v2 (Ubuntu) ou docker-compose-plugin (dépôt de Docker).
         [too-few-processors] Réduisez « cpus » ou « cpuset » dans le fichier Compose, puis redémarrez le service.
         [no-runtime] Installez-le sur ce nœud, et déclarez-le dans /etc/docker/daemon.json.

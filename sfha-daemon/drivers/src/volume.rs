@@ -64,6 +64,5 @@ pub use project::{RESTORE_MARK, note_project_again};
 pub use protocol::{Destination, Order, Precopied, RELAY, Request, Source, Survey, Unfit, socket};
 pub use release::hand_back;
 pub use server::serve;
-pub use tree::measure;
 
 pub use crate::plan::volume::memory::Settings;

@@ -291,6 +291,7 @@ impl Project {
     }
 
     /// Starts a project whose service has been removed. Its containers get their own restart policies back.
+    /// Those that were stopped or held back stay down.
     ///
     /// # Errors
     /// `invalid-parameter`: Compose fails, or the project's files differ from those of its last run.
@@ -301,12 +302,16 @@ impl Project {
         if record.is_removed() {
             return Ok(());
         }
+        if !record.held.is_empty() {
+            warn!(services = ?record.held, "containers that lack their data or their image stay stopped");
+        }
+        let down = BTreeSet::from_iter(record.stops.keys().chain(&record.held).cloned());
         match model.ok().filter(|model| last.is_some_and(|it| it.has_files_of(model))) {
-            Some(model) if model.start_unconfined(&record.stops.keys().cloned().collect()).await => Ok(()),
+            Some(model) if model.start_unconfined(&down).await => Ok(()),
             Some(_) => {
                 // Compose gives up at one broken container, and leaves those that depend on it.
                 let all = docker::containers(&self.folder).await.unwrap_or_default();
-                let has_served = |it: &str| record.images.contains_key(it) && !record.stops.contains_key(it);
+                let has_served = |it: &str| record.images.contains_key(it) && !down.contains(it);
                 for container in all.iter().rev().filter(|it| it.has_never_run() && has_served(it.service()))
                 {
                     if let Err(error) = docker::start(&container.id).await {

@@ -192,9 +192,12 @@ impl Scene {
         self.wait_running(0, ALL, "");
     }
 
-    fn a_removal_names_the_anonymous_volume(&self) {
+    fn a_removal_starts_no_waiting_container_and_names_the_anonymous_volume(&self) {
         let name = "photos_sfha_monitor_notes";
+        self.run(0, "sfha service stop photos --yes; umount /mnt/uploads; sfha service start photos || true");
+        self.wait_running(0, "browser extra monitor player wiki", "uploader");
         self.says(0, "sfha service remove photos --yes", &format!("name: {name}"));
+        self.wait_running(0, "browser extra monitor player wiki", "");
         self.run(0, "cd /srv/photos; docker-compose down");
         let volumes = format!("volumes: {{notes: {{name: {name}}}}}");
         self.write(1, "/srv/photos", &[("monitor", "volumes: ['notes:/notes']")], &volumes);
@@ -253,6 +256,6 @@ fn no_container_starts_without_its_data() {
     scene.a_prune_does_not_make_a_waiting_container_start_empty();
     scene.the_owner_starts_a_container_without_its_data();
     scene.the_projects_return_to_their_data();
-    scene.a_removal_names_the_anonymous_volume();
+    scene.a_removal_starts_no_waiting_container_and_names_the_anonymous_volume();
     scene.a_cold_start_waits_even_without_a_record();
 }

@@ -19,6 +19,8 @@ pub struct Record {
     /// By service that sfha holds back: its replicated Docker volumes that had files. Without a container that runs,
     /// a prune takes them for unused.
     pub awaited: BTreeMap<String, BTreeSet<String>>,
+    /// The services that sfha holds back, because they lack their data or their image.
+    pub held: BTreeSet<String>,
     /// The IDs of the containers that the owner or a tool has created during the last run.
     pub adopted: BTreeSet<String>,
     /// The mark of the last restore that a run has taken into account.
@@ -113,6 +115,12 @@ impl Record {
         !self.stops.is_empty() && self.images.keys().chain(self.stops.keys()).all(is_removed)
     }
 
+    /// The images that a start may need: all but those of containers that the owner has removed for good.
+    pub fn needed_images(&self) -> impl Iterator<Item = &Ran> {
+        let is_gone = |service| self.stops.get(service).is_some_and(|it| it.is_removed && it.has_lasted);
+        self.images.iter().filter(move |(service, _)| !is_gone(*service)).map(|(_, it)| it)
+    }
+
     /// Takes note that a service has to wait. `volumes` says of each of its Docker volumes whether it has files.
     pub fn hold_back(&mut self, service: &str, volumes: &BTreeMap<String, bool>) {
         for (name, _) in volumes.iter().filter(|(_, has_files)| **has_files) {
@@ -158,6 +166,20 @@ mod tests {
         }
         let by_hand = Ran::new(image(2), "app:2", "app:1");
         assert_eq!(choices(&by_hand, "app:1", Some(1), true), [Last, Last]);
+    }
+
+    #[test]
+    fn a_container_needs_its_image_until_its_removal_has_lasted() {
+        for (is_removed, has_lasted, needed) in
+            [(false, false, 1), (true, false, 1), (false, true, 1), (true, true, 0)]
+        {
+            let record = Record {
+                images: [("web".into(), Ran::new(image(1), "app", "app"))].into(),
+                stops: [("web".into(), Stop { at: 0, boot: String::new(), is_removed, has_lasted })].into(),
+                ..Record::default()
+            };
+            assert_eq!(record.needed_images().count(), needed, "{record:?}");
+        }
     }
 
     #[test]

@@ -1,10 +1,9 @@
 //! Reads a project's [`Record`] in the snapshots of its volume, to tell what a restore would bring back.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use sfha_core::ClusterState;
-use sfha_drivers::volume::measure;
 
 use super::record::Record;
 use super::record_file;
@@ -13,7 +12,6 @@ use crate::io::docker::images::Image;
 struct Snapshot {
     /// As `sfha volume list` shows it.
     name: String,
-    path: PathBuf,
     record: Record,
 }
 
@@ -23,7 +21,6 @@ fn all(record_file: &Path) -> Vec<Snapshot> {
         let text = fs::read(entry.path().join(record_file.file_name()?)).unwrap_or_default();
         Some(Snapshot {
             name: entry.file_name().to_str()?.rsplit_once('-')?.0.to_owned(),
-            path: entry.path(),
             record: serde_json::from_slice(&text).unwrap_or_default(),
         })
     };
@@ -33,15 +30,10 @@ fn all(record_file: &Path) -> Vec<Snapshot> {
     all
 }
 
-/// The last snapshot in which `folder` has all that it had when `service` began to wait. A later one may be from the
-/// middle of a prune.
-pub fn last_with_files(record_file: &Path, service: &str, folder: &str) -> Option<String> {
-    let all = all(record_file);
-    let entries = |it: &Snapshot| measure(&it.path.join(folder.trim_start_matches('/'))).1;
-    let before_wait = all.iter().rfind(|it| !it.record.awaited.contains_key(service)).or(all.first())?;
-    // The folder itself counts as an entry.
-    let whole = entries(before_wait).max(2);
-    all.into_iter().rfind(|it| entries(it) >= whole).map(|it| it.name)
+/// The last snapshot from before `service` began to wait. A later one may be from the middle of a prune, and expires
+/// within seconds.
+pub fn before_wait(record_file: &Path, service: &str) -> Option<String> {
+    all(record_file).into_iter().rfind(|it| !it.record.awaited.contains_key(service)).map(|it| it.name)
 }
 
 /// The images that a restore of `volume` to `snapshot` would start, and that no registry has. Each comes with its name.
@@ -53,8 +45,8 @@ pub fn built_images(state: &ClusterState, volume: &str, snapshot: &str) -> Vec<(
         .filter_map(|(name, files)| record_file(name, &files));
     let mut images = Vec::new();
     for Snapshot { record, .. } in files.flat_map(|it| all(&it)).filter(|it| it.name == snapshot) {
-        let started = record.images.into_iter().filter(|(service, _)| !record.stops.contains_key(service));
-        images.extend(started.map(|(_, it)| (it.name, it.image)).filter(|(_, it)| it.digests.is_empty()));
+        let built = record.needed_images().filter(|it| it.image.digests.is_empty());
+        images.extend(built.map(|it| (it.name.clone(), it.image.clone())));
     }
     images
 }
@@ -64,27 +56,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_snapshot_with_all_files_of_an_emptied_folder_is_found() {
-        const RAN: &str = "{}";
-        const WAITED: &str = r#"{"awaited": {"web": ["data"]}}"#;
-        // For each snapshot, its record and the number of files in the folder.
-        let cases: [(&[_], _); _] = [
-            (&[(RAN, 3), (RAN, 2), (WAITED, 2), (WAITED, 2), (WAITED, 0)], Some("3")),
-            (&[(RAN, 2), (WAITED, 2), (WAITED, 1), (WAITED, 0)], Some("1")),
-            (&[(RAN, 2), (WAITED, 0)], Some("0")),
-            (&[(WAITED, 2), (WAITED, 2), (WAITED, 1)], Some("1")),
-            (&[(WAITED, 0), (WAITED, 0)], None),
-        ];
-        for (snapshots, expected) in cases {
-            let top = tempfile::tempdir().unwrap();
-            for (number, (record, files)) in snapshots.iter().enumerate() {
-                let snapshot = top.path().join(format!("snapshots/{number}-era"));
-                fs::create_dir_all(snapshot.join("srv/data")).unwrap();
-                fs::write(snapshot.join("record.json"), record).unwrap();
-                (0..*files).for_each(|it| fs::write(snapshot.join(format!("srv/data/{it}")), "").unwrap());
-            }
-            let found = last_with_files(&top.path().join("live/record.json"), "web", "/srv/data");
-            assert_eq!(found.as_deref(), expected, "{snapshots:?}");
+    fn the_last_snapshot_before_a_wait_is_found_among_those_that_are_left() {
+        let top = tempfile::tempdir().unwrap();
+        let waits = |service| format!(r#"{{"awaited": {{"{service}": ["data"]}}}}"#);
+        for (name, record) in [("1", "{}".to_owned()), ("2-stop", waits("other")), ("3", waits("web"))] {
+            let snapshot = top.path().join(format!("snapshots/{name}-era"));
+            fs::create_dir_all(&snapshot).unwrap();
+            fs::write(snapshot.join("record.json"), record).unwrap();
         }
+        let found = || before_wait(&top.path().join("live/record.json"), "web");
+        for name in ["2-stop", "1"] {
+            assert_eq!(found().as_deref(), Some(name));
+            fs::remove_dir_all(top.path().join(format!("snapshots/{name}-era"))).unwrap();
+        }
+        assert_eq!(found(), None);
     }
 }

@@ -79,9 +79,7 @@ impl Version {
 
 /// Of two images with one name, the newer one counts: it may meet the files of both.
 fn images_of(record: &Record, info: &Info) -> BTreeMap<String, Image> {
-    let is_gone = |service| record.stops.get(service).is_some_and(|it| it.is_removed && it.has_lasted);
-    let needed = record.images.iter().filter(|(service, _)| !is_gone(*service));
-    let mut all = Vec::from_iter(needed.map(|(_, it)| (it.name.clone(), it.image.clone())));
+    let mut all = Vec::from_iter(record.needed_images().map(|it| (it.name.clone(), it.image.clone())));
     all.sort_by_key(|(_, image)| image.built);
     if info.uses_containerd_store() {
         all.iter_mut().for_each(|(_, it)| it.bytes = it.bytes.saturating_mul(COMPRESSION));

@@ -74,9 +74,7 @@ impl Run<'_> {
             let emptied = self.book.lock().await.record.emptied(service, &volumes).cloned();
             let slot = match standing::wait(&dependencies, self.served.contains(service), self.is_late()) {
                 _ if let Some(volume) = emptied => {
-                    if self.logged.insert(volume.clone()) {
-                        self.log_emptied(service, volume);
-                    }
+                    self.log_emptied(service, &volume);
                     lacking(ContainerProblem::Emptied)
                 }
                 Some(standing) => Slot::Waiting(standing, Instant::now()),
@@ -104,15 +102,13 @@ impl Run<'_> {
         Ok(true)
     }
 
-    /// Names the snapshot to restore. The search reads whole folders, so neither the containers nor a stop wait for it.
-    fn log_emptied(&self, service: &str, volume: String) {
-        let folder = data::replicated_volume(&volume, &self.settings.replicated).cloned();
-        let (service, place) = (service.to_owned(), self.settings.record_file.clone().zip(folder));
-        std::thread::spawn(move || {
-            let snapshot_before =
-                place.and_then(|(record, folder)| snapshots::last_with_files(&record, &service, &folder));
+    /// Names the snapshot that has the files, and another one if that expires.
+    fn log_emptied(&mut self, service: &str, volume: &str) {
+        let record_file = self.settings.record_file.as_ref();
+        let snapshot_before = record_file.and_then(|it| snapshots::before_wait(it, service));
+        if self.logged.insert(format!("{volume} {snapshot_before:?}")) {
             warn!(service, volume, snapshot_before, "a Docker volume was emptied while its container waited");
-        });
+        }
     }
 
     /// Returns the services that have not started, and may not be to blame.

@@ -12,6 +12,7 @@ use super::super::data::{self, Fresh};
 use super::super::model::Model;
 use super::super::notes::{Note, Settings};
 use super::super::record::Stop;
+use super::super::standing::Standing;
 use super::super::supervision::{Life, Policy};
 use super::super::{boot_id, reason};
 use super::Run;
@@ -175,7 +176,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Records the services of which the owner has stopped or removed all containers, and that others have ceased to wait.
+    /// Records the services of which the owner has stopped or removed all containers, and those that wait.
     pub(super) async fn record_stops(&mut self) {
         let (now, mut book) = (jiff::Timestamp::now().as_millisecond(), self.book.lock().await);
         let mut earlier = std::mem::take(&mut book.record.stops);
@@ -195,6 +196,9 @@ impl Run<'_> {
                 book.record.stops.insert(service.clone(), Stop { is_removed, has_lasted, ..stop });
             }
         }
+        let held =
+            self.slots.iter().filter(|(_, slot)| matches!(slot, Slot::Waiting(Standing::Lacking(_), _)));
+        book.record.held = held.map(|(service, _)| service.clone()).collect();
         book.record.awaited.retain(|service, _| matches!(self.slots.get(service), Some(Slot::Waiting(..))));
         book.save().await;
     }
