@@ -187,8 +187,9 @@ fn lasting_failures_count_and_are_explained(cluster: &Cluster) {
     wait_said(cluster.node(2), history, "db: exited (3)");
     run(first, "rm /root/crash-db");
 
+    // If Docker starts none of the containers, the takeover does not wait for the timeout.
     set_limit("5m");
-    run(first, "sed -i 's/sh .program db/absent-${SECRET}/' compose.yaml; echo SECRET=hunter2 >.env");
+    run(first, "sed -i 's/sh .program .*/absent-${SECRET}/' compose.yaml; echo SECRET=hunter2 >.env");
     run(first, "sfha service start wiki || true");
     wait_wiki(cluster, "a takeover", |it| it.holder.as_deref() == Some("node2"));
     wait_said(cluster.node(2), history, "absent-$SECRET");
