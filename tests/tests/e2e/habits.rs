@@ -316,6 +316,14 @@ fn files_never_meet_an_older_image_and_go_back_with_theirs_on_debian_13() {
     let refusal = home.run(&format!("! sfha volume restore site $({last_stop}) --yes"));
     assert!(refusal.contains("that no online node has"), "{refusal}");
     assert_eq!(home.start_of("web"), before);
+
+    // The container of an updater has the labels of the one before it, so Compose takes it for current after a restore.
+    home.run("sfha service restart site; sh /root/tools publish 5; sh /root/tools update web");
+    home.wait("version 5", || versions(&home) == "1 2 4 5 ");
+    home.run(&format!("sfha volume restore site $({last_stop}) --yes"));
+    home.wait_served();
+    assert_eq!(home.run("docker exec web busybox cat /version").trim(), "4");
+    assert_eq!(versions(&home), "1 2 4 ");
     home.has_no_failure();
 
     // The owner repairs a project that has failed, and starts it by habit.

@@ -115,7 +115,11 @@ impl Run<'_> {
     async fn up<'a>(&mut self, services: &[&'a str]) -> Result<Vec<&'a str>> {
         let before = self.containers().await?;
         let options = std::mem::take(&mut self.options);
-        let outcome = self.project.up(&self.prepared.model, &self.parent, options, services, &self.old).await;
+        let outcome = async {
+            self.replace_other_images(services, &before).await?;
+            self.project.up(&self.prepared.model, &self.parent, options, services, &self.old).await
+        }
+        .await;
         let (all, mut untried) = (self.containers().await?, Vec::new());
         let is_idle = |new: &Container| {
             let is_unchanged =
@@ -151,14 +155,31 @@ impl Run<'_> {
         Ok(untried)
     }
 
+    /// Replaces the containers that have another image than the one that their service is to start with. Compose goes
+    /// by a label, and an updater copies that label to a container with a new image.
+    async fn replace_other_images(&self, services: &[&str], all: &[Container]) -> Result<()> {
+        let images = self.book.lock().await.record.images.clone();
+        let has_other =
+            |it: &&Container| images.get(it.service()).is_some_and(|ran| ran.image.id != it.image);
+        let mut stale = services.to_vec();
+        stale.retain(|service| all.iter().filter(has_other).any(|it| it.service() == *service));
+        if stale.is_empty() {
+            return Ok(());
+        }
+        let replace = ["up", "--no-start", "--no-deps", "--force-recreate"];
+        self.prepared.model.run(&self.parent, &[&replace[..], &stale].concat()).await
+    }
+
     /// Creates the containers of the services that stay stopped, so that `docker start` gets the right image.
     pub(super) async fn create_stopped(&mut self) -> Result<()> {
         let stopped = self.slots.iter().filter(|(_, it)| matches!(it, Slot::Stopped));
         let Some(service) = stopped.map(|(it, _)| it.clone()).next() else { return Ok(()) };
-        let create = ["up", "--no-start", "--no-deps", &service];
-        if self.provide_image(&service).await.context(ProjectFailure::NoDocker)?
-            && let Err(error) = self.prepared.model.run(&self.parent, &create).await
-        {
+        let has_image = self.provide_image(&service).await.context(ProjectFailure::NoDocker)?;
+        let create = async || {
+            self.replace_other_images(&[&service], &self.containers().await?).await?;
+            self.prepared.model.run(&self.parent, &["up", "--no-start", "--no-deps", &service]).await
+        };
+        if has_image && let Err(error) = create().await {
             let reason = reason::without_secrets(&error.to_string(), &self.prepared.model);
             warn!(service, reason, "cannot create a container that stays stopped");
         }
