@@ -795,13 +795,17 @@ fn the_pages_work_on_debian_13() {
     second.sh("cd /srv/wiki; echo [ >compose.override.yaml; sfha service restart wiki && exit 1; rm *.override.*; docker top web").unwrap();
     second.sh("docker commit --change 'ENV VERSION=2' web nginx").unwrap();
     follow("applications", "Une nouvelle version", "");
+    let has_arrived = || third.sh("docker image inspect nginx | grep VERSION=2").is_ok();
+    wait_until("the new image on node3", 2 * MAX_WAIT, has_arrived).unwrap();
     follow("volumes", "Espace", "");
     let volume = wait_copy(&cluster, 1, "the primary", |it| it.state == CopyState::Primary).volume.unwrap();
     assert_eq!(append(second, "c"), "a b c\n");
     follow("volumes", "Retour en arrière", last_stop(&volume));
     let copy = wait_copy(&cluster, 1, "the kept files", |it| it.kept.iter().flatten().count() == 1);
     follow("volumes", "Instantanés conservés", &copy.kept.unwrap()[0]);
-    third.sh("sfha status --wait 1m; sfha failover wiki --to node3; docker exec web busybox env | grep VERSION=2").unwrap();
+    // The restore has brought the first image back.
+    third.sh("sfha status --wait 1m; sfha failover wiki --to node3").unwrap();
+    assert!(!third.sh("docker exec web busybox env").unwrap().contains("VERSION=2"));
     assert_eq!(append(third, "d"), "a b d\n");
 
     follow("volumes", "Retirer le service", "");
