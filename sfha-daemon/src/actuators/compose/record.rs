@@ -81,12 +81,17 @@ impl Ran {
 
     /// Files never meet an older image than the one that has written them, unless an operator names another image and
     /// restarts the service. After a restore, they do not meet the image that was undone either.
+    ///
+    /// Only the dates of one name tell which image is newer: an old series is rebuilt, too. Equal dates tell nothing,
+    /// because reproducible builds give the same one to all versions.
     pub fn choose(&self, offer: &Offer<'_>) -> Choice {
         let keeps_last = match offer.named {
             Some(named) if named.is_same(&self.image) => false,
             _ if offer.is_asked && offer.name != self.written => false,
+            _ if !offer.is_asked && offer.name != self.name => true,
             Some(named) if self.undone.as_ref().is_some_and(|it| it.is_same(named)) => true,
-            Some(named) => named.built < self.image.built || (self.is_restored && !offer.is_asked),
+            Some(named) if offer.is_asked => named.built < self.image.built,
+            Some(named) => named.built <= self.image.built || self.is_restored,
             None => offer.has_last || self.is_restored,
         };
         if keeps_last { Choice::Last } else { Choice::Named }
@@ -160,12 +165,17 @@ mod tests {
             ("app", None, true, [Last, Last]),
             ("app", None, false, [Named, Named]),
             ("app:1", Some(1), true, [Last, Named]),
+            ("app:1", Some(3), true, [Last, Named]),
+            ("app:1", None, false, [Last, Named]),
             ("app:3", None, true, [Last, Named]),
         ] {
             assert_eq!(choices(&ran, name, named, has_last), expected, "{name} {named:?} {has_last}");
         }
         let by_hand = Ran::new(image(2), "app:2", "app:1");
         assert_eq!(choices(&by_hand, "app:1", Some(1), true), [Last, Last]);
+        assert_eq!(choices(&by_hand, "app:1", Some(3), false), [Last, Named]);
+        let same_date = Ran::new(Image { built: Some(1), ..image(2) }, "app", "app");
+        assert_eq!(choices(&same_date, "app", Some(1), false), [Last, Named]);
     }
 
     #[test]
