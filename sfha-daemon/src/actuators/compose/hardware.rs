@@ -23,14 +23,21 @@ pub fn lack(model: &Model, info: &Info, exists: impl Fn(&str) -> bool) -> Option
 
 /// The paths on the host of a service's `devices`.
 pub fn devices(service: &Value) -> impl Iterator<Item = &str> {
-    let all = list(&service["devices"]);
-    all.filter_map(|it| it["source"].as_str().or_else(|| it.as_str()?.split(':').next()))
-        .filter(|it| it.starts_with('/'))
+    list(&service["devices"]).filter_map(|it| path_of_device(it, "source", 0))
 }
 
-/// Docker ignores the `devices` of a privileged container, which has all that there are.
+/// A path of an entry of `devices`, by its `key` in the long form, or by its `place` in the short one.
+fn path_of_device<'a>(entry: &'a Value, key: &str, place: usize) -> Option<&'a str> {
+    entry[key].as_str().or_else(|| entry.as_str()?.split(':').nth(place)).filter(|it| it.starts_with('/'))
+}
+
+/// A privileged container has all devices that there are, so Docker only looks for those that it gets under another name.
 fn missing_device<'a>(service: &'a Value, exists: &impl Fn(&str) -> bool) -> Option<&'a str> {
-    devices(service).find(|it| service["privileged"] != true && !exists(it))
+    list(&service["devices"]).find_map(|entry| {
+        let source = path_of_device(entry, "source", 0)?;
+        let is_renamed = path_of_device(entry, "target", 1).is_some_and(|it| it != source);
+        ((service["privileged"] != true || is_renamed) && !exists(source)).then_some(source)
+    })
 }
 
 /// How many processors the service needs, if the machine has fewer.
@@ -92,7 +99,8 @@ mod tests {
             (reserves(json!({"driver": "cdi", "capabilities": ["gpu"]})), "", ""),
             (json!({"devices": ["/dev/a:/dev/b:rwm", "vendor.com/gpu=all"]}), "/dev/a", ""),
             (json!({"devices": [{"source": "/dev/a", "target": "/dev/b"}]}), "/dev/b", "no-device /dev/a"),
-            (json!({"devices": ["/dev/a"], "privileged": true}), "", ""),
+            (json!({"devices": ["/dev/a:rw", "/dev/b:/dev/b"], "privileged": true}), "", ""),
+            (json!({"devices": ["/dev/by-id/a:/dev/a"], "privileged": true}), "", "no-device /dev/by-id/a"),
         ] {
             let model = Model::of(json!({"services": {"web": service}}));
             let found = lack(&model, &info("20.10"), |path| paths.split(' ').any(|it| it == path));
