@@ -102,7 +102,13 @@ impl Scene {
         let left =
             plan.left_behind.iter().filter(|it| [LeftKind::Data, LeftKind::ReadOnly].contains(&it.kind));
         assert_eq!(Vec::from_iter(left.map(|it| &it.name)), ["/mnt/uploads", "/media", "/mnt/films/new"]);
-        self.run(0, "docker rm --force shop_shop_1");
+
+        // The operator stops the stack, and runs the copy in its place.
+        self.run(0, "docker stop shop_shop_1");
+        self.says(0, "! sfha service add shop compose:/srv/copy", advice);
+        self.run(0, "cd /srv/copy; rm .env; docker-compose up --detach");
+        self.says(0, "! sfha protect /srv/copy --yes", advice);
+        self.run(0, "docker rm --force shop_shop_1 copy_shop_1");
     }
 
     fn a_server_without_the_data_is_not_ready(&self) {

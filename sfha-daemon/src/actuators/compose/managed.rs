@@ -31,17 +31,24 @@ impl Project {
         for container in others {
             stacks.entry(name_of(&container).to_owned()).or_default().push(container);
         }
-        stacks.retain(|name, stack| match name == model.name() {
-            true => stack.iter().any(|it| it.state.running && model.has_service(it.service())),
-            // A project that has run is a second instance, with data of its own.
-            false => own.is_empty() && is_twin(stack, model),
+        let name = model.name().to_owned();
+        stacks.retain(|other, stack| match *other == name {
+            true => stack.iter().any(|it| model.has_service(it.service())),
+            // A project that has run beside the stack is a second instance, with data of its own.
+            false => is_twin(stack, model) && (own.is_empty() || !runs(stack)),
         });
         let check = move || {
+            // Stopped containers of this name whose folder is gone are those of this project, before it was moved.
+            stacks.retain(|other, it| *other != name || runs(it) || Path::new(it[0].folder()).exists());
             let mut firsts = stacks.values().filter_map(|it| it.first());
             firsts.find(|it| lacks_files(it)).map_or(Ok(()), |it| Err(refusal(it)))
         };
         files::off_loop(check).await
     }
+}
+
+fn runs(stack: &[Container]) -> bool {
+    stack.iter().any(|it| it.state.running)
 }
 
 fn name_of(container: &Container) -> &str {
