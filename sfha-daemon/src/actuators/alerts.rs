@@ -13,7 +13,7 @@ use sfha_core::alerts::Waiting;
 use sfha_core::state::command::rfc3339;
 use sfha_proto::alert::{CHAT_MOVED, Occasion, TargetKind, UNKNOWN_TO_MONITOR};
 use sfha_proto::status::CheckError;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use super::probes::http;
 
@@ -21,6 +21,9 @@ pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// How long a target that has accepted the connection may take for one answer. It may act on the message even later.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(120);
+
+/// A connection that ends this soon counts as refused. Docker's proxy accepts one while its container does not listen.
+const REFUSAL_TIME: Duration = Duration::from_secs(5);
 
 /// The time limit for all the answers of one attempt.
 pub const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(300);
@@ -179,11 +182,13 @@ fn cut(text: &str, bytes: usize) -> String {
 }
 
 async fn call(request: RequestBuilder) -> Result<Answer, NotSent> {
-    let mut response =
-        request.send().await.map_err(|error| match error.is_connect() || error.is_builder() {
+    let begun = Instant::now();
+    let mut response = request.send().await.map_err(|error| {
+        match error.is_connect() || error.is_builder() || begun.elapsed() < REFUSAL_TIME {
             true => http::failure(error).into(),
             false => NotSent::unanswered(http::failure(error)),
-        })?;
+        }
+    })?;
     let body = timeout(BODY_TIMEOUT, read_body(&mut response, MAX_BODY_BYTES)).await;
     Ok(Answer {
         status: response.status(),

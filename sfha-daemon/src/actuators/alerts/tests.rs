@@ -39,8 +39,9 @@ async fn a_heartbeat_for_a_check_that_the_monitor_lacks_fails() {
 }
 
 #[tokio::test]
-async fn only_a_target_that_was_reached_may_have_the_message() {
-    assert_eq!(answered("", "").await.unwrap_err().extent, Extent::Answer);
+async fn only_a_target_that_has_kept_the_connection_may_have_the_message() {
+    assert_eq!(answered("", "").await.unwrap_err().extent, Extent::Target);
+    assert_eq!(answered("504 Gateway Timeout", "").await.unwrap_err().extent, Extent::Answer);
     let closed = tokio::net::TcpSocket::new_v4().unwrap();
     closed.bind(([127, 0, 0, 1], 0).into()).unwrap();
     let refused = send_to(&format!("http://{}/", closed.local_addr().unwrap())).await.unwrap_err();
