@@ -28,10 +28,6 @@ const MIN_KERNEL_FOR_DIRECT_IO: [u32; 2] = [7, 0];
 
 const ZFS_SUPER_MAGIC: FsType = FsType(0x2fc1_2fc1);
 
-/// The only size that btrfs mounts whatever the kernel's page size, from Linux 5.19 on: [`MIN_KERNEL`] is newer.
-/// Before 6.7, btrfs-progs takes the page size by default, which is 16 KB on a Raspberry Pi 5.
-const SECTOR_SIZE: &str = "--sectorsize=4096";
-
 /// What a volume leaves free of the host's disk.
 const SPARE_BYTES: u64 = 256 << 20;
 
@@ -141,10 +137,11 @@ impl Image {
         fallocate(&file, FallocateFlags::empty(), 0, length_for(size))?;
         // Each snapshot rewrites some btrfs tree nodes, so these are only one page large.
         let nodes = format!("--nodesize={}", rustix::param::page_size());
+        let sectors = format!("--sectorsize={}", layout::SECTOR_BYTES);
         let layout: &[&str] = if size < LARGE_BYTES { &["--mixed"] } else { &[&nodes, "--metadata=single"] };
         output(
             Command::new("mkfs.btrfs")
-                .args(["--quiet", "--nodiscard", SECTOR_SIZE, &format!("--byte-count={size}")])
+                .args(["--quiet", "--nodiscard", &sectors, &format!("--byte-count={size}")])
                 .args(layout)
                 .arg(&new),
             "",

@@ -15,9 +15,14 @@ pub fn is_mixed(top: &Path) -> Result<bool> {
     Ok(btrfs::chunks(top)?.is_none())
 }
 
-/// Whether a new image of that size would have a better layout.
+/// The only size that btrfs mounts whatever the kernel's page size, from Linux 5.19 on. Before 6.7, btrfs-progs takes
+/// the page size by default, which is 16 KB on a Raspberry Pi 5.
+pub const SECTOR_BYTES: u64 = 4096;
+
+/// Whether a new image of that size would have a better layout. One with larger sectors cannot receive the clones of
+/// a new one.
 pub fn is_outdated(top: &Path, size: u64) -> Result<bool> {
-    Ok(size >= LARGE_BYTES && is_mixed(top)?)
+    Ok(statvfs(top)?.f_bsize != SECTOR_BYTES || (size >= LARGE_BYTES && is_mixed(top)?))
 }
 
 pub fn held_back(top: &Path) -> Result<u64> {
