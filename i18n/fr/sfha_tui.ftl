@@ -77,6 +77,7 @@ service-container = { $problem ->
         [not-started] démarrage du conteneur { $name } impossible
         [stopped] conteneur { $name } arrêté en dehors de sfha
         [removed] conteneur { $name } supprimé en dehors de sfha
+        [docker-stopped] conteneur { $name } arrêté avec Docker
         [waiting] conteneur { $name } en attente d’un autre conteneur
         [no-data] conteneur { $name } privé de ses fichiers
         [no-image] conteneur { $name } en attente de l’image qui a écrit ses fichiers en dernier
@@ -84,6 +85,7 @@ service-container = { $problem ->
        *[unhealthy] contrôle de santé du conteneur { $name } en échec
     }
 service-containers-stopped = pour le démarrer, utilisez Docker ou « sfha service restart { $name } »
+service-containers-docker-stopped = pour le démarrer, lancez « systemctl start docker » sur son nœud
 service-containers-emptied = « sfha service logs { $name } » indique l’instantané d’où recopier les fichiers ; pour démarrer sans ces fichiers, lancez « docker compose up »
 service-containers-no-image = sfha tente de la récupérer ; si aucun nœud ni registre ne l’a, chargez l’image qu’indique « sfha service logs { $name } », ou restaurez un instantané d’une autre version
 service-containers-removed = si le projet est abandonné, lancez « sfha service remove { $name } »

@@ -139,6 +139,8 @@ crate::code::codes! {
         Stopped = "stopped",
         /// Its owner or a tool has removed it. sfha leaves it so.
         Removed = "removed",
+        /// It has ended because its owner or a tool has stopped Docker. It starts again with Docker.
+        DockerStopped = "docker-stopped",
         /// It waits for a container that it depends on.
         Waiting = "waiting",
         /// It waits for a folder or a Docker volume whose files are not on this node.
@@ -154,7 +156,7 @@ impl ContainerProblem {
     /// Whether the container's owner has caused it.
     #[must_use]
     pub fn is_meant(&self) -> bool {
-        matches!(self, Self::Stopped | Self::Removed)
+        matches!(self, Self::Stopped | Self::Removed | Self::DockerStopped)
     }
 
     /// Whether the start of its project has left the container out.

@@ -146,6 +146,7 @@ fn what_the_owner_does_to_a_container_is_no_failure_on_debian_13() {
     let mut home = Home::new("habits", SITE);
     home.run("sfha status --wait 2m");
     a_stop_stays_a_stop(&home);
+    a_stop_of_docker_stays_a_stop(&home);
     a_replacement_is_adopted(&home);
     a_new_anonymous_volume_is_replicated(&home);
     home.has_no_failure();
@@ -170,6 +171,19 @@ fn a_stop_stays_a_stop(home: &Home) {
     assert!(!home.runs("web"));
     home.run("sfha service restart site");
     home.wait_problems("site", &[]);
+}
+
+fn a_stop_of_docker_stays_a_stop(home: &Home) {
+    for (units, seconds) in [("docker", 15), ("docker.socket docker", 5)] {
+        home.run(&format!("systemctl stop {units}; cp /srv/site/data/beats /root/backup"));
+        home.wait_problems("site", &["db docker-stopped", "web docker-stopped"]);
+        home.run(&format!("sleep {seconds}; cmp /srv/site/data/beats /root/backup"));
+        home.run("! systemctl is-active docker && systemctl start docker");
+        home.wait_problems("site", &[]);
+        home.wait_served();
+    }
+    home.run("systemctl restart docker; sfha status --wait 2m");
+    home.has_no_failure();
 }
 
 fn a_replacement_is_adopted(home: &Home) {

@@ -13,6 +13,9 @@ use crate::system::output_within;
 
 const SOCKET: &str = "/run/docker.sock";
 
+/// Exists while Docker's owner has stopped it (`assets/systemd/docker.conf`).
+pub const DOCKER_STOPPED: &str = "/run/sfha/docker-stopped";
+
 const QUERY_TIMEOUT: Duration = Duration::from_secs(20);
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(180);
 
@@ -70,8 +73,14 @@ impl Container {
     }
 }
 
+/// Whether Docker's owner has stopped it. A connection to its socket would then start it again.
+#[must_use]
+pub fn is_docker_stopped() -> bool {
+    Path::new(DOCKER_STOPPED).exists()
+}
+
 pub fn is_docker_running() -> bool {
-    UnixStream::connect(SOCKET).is_ok()
+    !is_docker_stopped() && UnixStream::connect(SOCKET).is_ok()
 }
 
 pub fn docker(arguments: &[&str]) -> Result<String> {

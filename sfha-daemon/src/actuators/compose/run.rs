@@ -7,6 +7,7 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, anyhow, bail};
 use futures_util::future::join_all;
 use sd_notify::NotifyState;
+use sfha_drivers::volume::is_docker_stopped;
 use sfha_proto::status::ProjectFailure;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::{Mutex, watch};
@@ -227,6 +228,13 @@ impl Run<'_> {
 
     /// The containers are not removed: that would delete their files, and lose their anonymous volumes.
     async fn stop(&self) -> Result<()> {
+        if is_docker_stopped() {
+            // Docker may still be stopping them.
+            while self.project.has_processes() {
+                sleep(WATCH_INTERVAL).await;
+            }
+            return Ok(());
+        }
         let (model, mut book) = (&self.prepared.model, self.book.lock().await);
         let all = book.look().await.context(ProjectFailure::NoDocker)?;
         if model.services().any(|(_, it)| !it["pre_stop"].is_null()) {

@@ -89,9 +89,18 @@ pub enum Observation {
     /// A client of Docker has stopped or paused the container, or has created it without a start.
     StoppedByOwner,
     StartedByOwner,
+    /// It has ended while Docker's owner has stopped Docker. It starts again with Docker, whatever its policy.
+    EndedWithDocker,
     /// A restart that is due has to wait for this long, because the container lacks its data.
     Held(Duration),
     Restarted,
+}
+
+/// What a restart that is due waits for.
+#[derive(Debug, Clone, Copy)]
+enum Need {
+    Data,
+    Docker,
 }
 
 pub struct Supervision {
@@ -101,7 +110,7 @@ pub struct Supervision {
     pub has_passed: bool,
     pub has_completed: bool,
     pub policy: Policy,
-    is_held: bool,
+    need: Option<Need>,
     /// For how long the container may be in trouble before it is broken.
     limit: Duration,
     restarts: u64,
@@ -119,7 +128,7 @@ impl Supervision {
             has_passed,
             has_completed: false,
             policy,
-            is_held: false,
+            need: None,
             limit,
             restarts: 0,
             pause: FIRST_PAUSE,
@@ -150,7 +159,10 @@ impl Supervision {
         let exited = |problem, code| Standing::Broken(problem, format!("exited ({code})"));
         match (self.life, self.lasting_exit) {
             (Life::Stopped, _) => Standing::Left(ContainerProblem::Stopped),
-            (Life::Pausing { .. }, _) if self.is_held => Standing::Lacking(ContainerProblem::NoData),
+            (Life::Pausing { .. }, _) if let Some(need) = self.need => match need {
+                Need::Data => Standing::Lacking(ContainerProblem::NoData),
+                Need::Docker => Standing::Left(ContainerProblem::DockerStopped),
+            },
             (Life::Ended { code: 0 }, _) => Standing::Done,
             (Life::Ended { code }, _) => exited(ContainerProblem::Failed, code),
             (_, Some(code)) if is_restarting => exited(ContainerProblem::Restarting, code),
@@ -177,11 +189,15 @@ impl Supervision {
             Observation::Ended { code, is_early } => self.ended(code, is_early, now),
             Observation::StoppedByOwner => (self.life, self.unhealthy_since) = (Life::Stopped, None),
             Observation::StartedByOwner => *self = Self::new(self.policy, self.has_passed, self.limit, now),
+            Observation::EndedWithDocker if matches!(self.life, Life::Running { .. }) => {
+                (self.life, self.need) = (Life::Pausing { until: now }, Some(Need::Docker));
+            }
+            Observation::EndedWithDocker => {}
             Observation::Held(time) => {
-                (self.life, self.is_held) = (Life::Pausing { until: now + time }, true)
+                (self.life, self.need) = (Life::Pausing { until: now + time }, Some(Need::Data));
             }
             Observation::Restarted => {
-                (self.life, self.unhealthy_since, self.is_held) = (Life::Running { since: now }, None, false);
+                (self.life, self.unhealthy_since, self.need) = (Life::Running { since: now }, None, None);
             }
         }
     }
@@ -210,7 +226,9 @@ impl Supervision {
 mod tests {
     use serde_json::json;
 
-    use super::Observation::{Checked, Ended, Restarted, Runs, StartedByOwner, StoppedByOwner};
+    use super::Observation::{
+        Checked, Ended, EndedWithDocker, Restarted, Runs, StartedByOwner, StoppedByOwner,
+    };
     use super::*;
 
     const CRASH: Observation = Ended { code: 1, is_early: false };
@@ -229,6 +247,7 @@ mod tests {
         }
         match (container.standing(now), container.life) {
             (Standing::Broken(_, reason), _) => format!("broken: {reason}"),
+            (Standing::Left(problem), Life::Pausing { .. }) => format!("{problem}, and due"),
             (_, Life::Pausing { until }) => format!("pauses {:?}", until - now),
             (Standing::Done, _) => "done".into(),
             (standing, _) => {
@@ -257,6 +276,9 @@ mod tests {
             (Always, &[(20, CRASH), (20, StoppedByOwner), (9999, Runs)], "stopped"),
             (Always, &[(1, CRASH), (1, StoppedByOwner), (99, StartedByOwner), (99, CRASH)], "pauses 100ms"),
             (Always, &[(1, GOOD), (2, BAD), (3, StoppedByOwner), (99, Runs)], "stopped"),
+            (Never, &[(20, EndedWithDocker), (9999, Runs)], "docker-stopped, and due"),
+            (Always, &[(20, EndedWithDocker), (99, Restarted)], "runs"),
+            (Always, &[(20, StoppedByOwner), (21, EndedWithDocker)], "stopped"),
             (Always, &[(1, BAD), (99, BAD)], "unhealthy"),
             (Always, &[(1, GOOD), (2, BAD), (32, Runs)], "broken: unhealthy"),
             (Always, &[(1, GOOD), (2, BAD), (3, GOOD), (32, BAD)], "unhealthy"),

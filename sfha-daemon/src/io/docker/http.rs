@@ -8,6 +8,7 @@ use http_body_util::BodyExt as _;
 use reqwest::{Body, Method, RequestBuilder, Response, StatusCode};
 use serde_json::Value;
 use sfha_carriers::client::http_client;
+use sfha_drivers::volume::is_docker_stopped;
 use tokio::io::{AsyncBufRead, AsyncReadExt as _};
 use tokio_util::io::StreamReader;
 
@@ -27,6 +28,9 @@ pub fn request_by(method: Method, path: &str, client: reqwest::ClientBuilder) ->
 
 /// Sends a request, and returns Docker's answer; `None` if there is no such object.
 pub async fn send(request: RequestBuilder) -> io::Result<Option<Response>> {
+    if is_docker_stopped() {
+        return Err(io::Error::new(io::ErrorKind::ConnectionRefused, "Docker has been stopped"));
+    }
     let answer = request.send().await.map_err(cause)?;
     match answer.status() {
         StatusCode::NOT_FOUND => Ok(None),

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use sfha_drivers::volume::DOCKER_STOPPED;
 use zbus::proxy::CacheProperties;
 use zbus_systemd::systemd1::UnitProxy;
 
@@ -119,7 +120,9 @@ impl Systemd {
                     may_fail,
                     end: End::new(code, status),
                 };
-                lines.into_iter().map(command).collect()
+                // The command that sfha adds to Docker's unit stops nothing.
+                let is_own = |it: &StopCommand| it.arguments.iter().any(|it| it.contains(DOCKER_STOPPED));
+                lines.into_iter().map(command).filter(|it| !is_own(it)).collect()
             };
             let active_at = it.active_enter_timestamp_monotonic;
             Ok(Snapshot {

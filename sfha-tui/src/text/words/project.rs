@@ -30,7 +30,9 @@ pub fn reason(text: &str) -> String {
 pub fn remedy(service: &ServiceStatus) -> Option<String> {
     let name = service.name.as_str();
     let has = |problem| service.container_problems.values().any(|it| *it == problem);
-    if has(ContainerProblem::Emptied) {
+    if has(ContainerProblem::DockerStopped) {
+        Some(t!("service-containers-docker-stopped"))
+    } else if has(ContainerProblem::Emptied) {
         Some(t!("service-containers-emptied", name = name))
     } else if has(ContainerProblem::NoImage) {
         Some(t!("service-containers-no-image", name = name))

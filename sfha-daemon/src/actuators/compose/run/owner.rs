@@ -38,6 +38,8 @@ pub struct Traces {
     /// When a container was last created or removed, until the project has been read again.
     changed: Option<Instant>,
     started: Option<Instant>,
+    /// When Docker was last seen stopped.
+    stopped_docker: Option<Instant>,
     /// The owner has removed a container during this run.
     has_removed: bool,
     /// The owner has run Compose on the project's files. That approves them, as `sfha service restart` does.
@@ -51,6 +53,16 @@ impl Traces {
 
     pub fn notice_start(&mut self) {
         self.started = Some(Instant::now());
+    }
+
+    /// Its containers start again after that.
+    pub fn notice_docker_stop(&mut self) {
+        self.stopped_docker = Some(Instant::now());
+        self.notice_start();
+    }
+
+    pub fn has_stopped_docker_within(&self, time: Duration) -> bool {
+        self.stopped_docker.is_some_and(|it| it.elapsed() < time)
     }
 
     /// An updater copies the settings of the container that it replaces, and reads no file.

@@ -2,6 +2,7 @@
 
 use anyhow::{Context as _, Result, bail, ensure};
 use sd_notify::NotifyState;
+use sfha_drivers::volume::is_docker_stopped;
 use sfha_proto::status::{ContainerProblem, ProjectFailure};
 use tokio::time::Instant;
 
@@ -15,9 +16,25 @@ use super::launch::{LACK_INTERVAL, Slot};
 use crate::io::docker::Container;
 
 impl Run<'_> {
-    /// Fails if the project has failed. In maintenance, it only watches.
+    /// Fails if the project has failed. That Docker does not answer is no failure while its owner stops or starts it.
     pub(super) async fn tend(&mut self, has_changed: bool) -> Result<()> {
-        let may_act = !(self.is_ready && self.project.is_maintained());
+        let outcome = self.look_once(has_changed).await;
+        if is_docker_stopped() {
+            self.owner.notice_docker_stop();
+        }
+        let is_meant = self.is_ready && self.owner.has_stopped_docker_within(self.settings.start_timeout);
+        match outcome {
+            Err(error) if is_meant && error.downcast_ref() == Some(&ProjectFailure::NoDocker) => Ok(()),
+            outcome => outcome,
+        }
+    }
+
+    /// In maintenance, and while Docker is stopped, it only watches.
+    async fn look_once(&mut self, has_changed: bool) -> Result<()> {
+        for watched in self.watched.iter_mut().filter(|it| it.has_ended() && is_docker_stopped()) {
+            watched.observe(Observation::EndedWithDocker);
+        }
+        let may_act = !(self.is_ready && (self.project.is_maintained() || is_docker_stopped()));
         let has_ended = self.watched.iter().any(Watched::has_ended);
         if has_changed || has_ended {
             let followed = async { self.follow(self.containers().await?).await }.await;
