@@ -296,8 +296,17 @@ async fn listed(label: String) -> io::Result<Vec<Listed>> {
 }
 
 async fn labelled(label: String) -> io::Result<Vec<Container>> {
+    inspected(listed(label).await?).await
+}
+
+/// With or without a project.
+pub async fn running_containers() -> io::Result<Vec<Container>> {
+    inspected(get("/containers/json").await?.unwrap_or_default()).await
+}
+
+async fn inspected(listed: Vec<Listed>) -> io::Result<Vec<Container>> {
     let mut all = Vec::new();
-    for Listed { id, .. } in listed(label).await? {
+    for Listed { id, .. } in listed {
         all.extend(container(&id).await?);
     }
     Ok(all)

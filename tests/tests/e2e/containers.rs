@@ -255,6 +255,26 @@ fn check_docker(debian: Debian) {
     let node = holder(&cluster, "engine", &[]);
     assert_eq!(diagnosis(&cluster, node, "service-guard"), [""; 0]);
     assert_eq!(diagnosis(&cluster, node, "service-unguarded"), ["service-unguarded"]);
+
+    // With `live-restore`, they outlive its stop.
+    let run = |script: &str| cluster.node(node).sh(&format!("export SFHA_LANG=en; {script}")).unwrap();
+    run(r#"sed -i 's/^{/{"live-restore": true,/' /etc/docker/daemon.json; systemctl reload docker"#);
+    let lives = "/usr/bin/docker info --format '{{.LiveRestoreEnabled}}'";
+    wait_until("the new setting", MAX_WAIT, || run(lives).trim() == "true").unwrap();
+    let start = format!("/usr/bin/docker run --detach --name left {IMAGE} >/dev/null");
+    let left = run(&format!("{start}; /usr/bin/docker inspect --format '{{{{.State.Pid}}}}' left"));
+    let left: u32 = left.trim().parse().unwrap();
+    run(
+        "sed -i 's/^\\( *\\)unit: docker.service/&\\n\\1stop_timeout: 3s/' /etc/sfha/config.yml; sfha reload",
+    );
+    run("sfha service stop engine --yes || true");
+    let remains = || cluster.status(node).unwrap().services.remove(0).remains;
+    wait_until("a failed stop", 3 * MAX_WAIT, || {
+        remains().values().any(|it| it.processes.iter().any(|it| it.pid == left))
+    })
+    .unwrap();
+    run(&format!("kill -KILL {left}"));
+    wait_until("the proof of the stop", 3 * MAX_WAIT, || remains().is_empty()).unwrap();
 }
 
 #[test]

@@ -6,7 +6,8 @@ use std::{fs, io};
 
 use sfha_proto::status::Process;
 
-use crate::io::cgroups::{folder, is_removed};
+use crate::io::cgroups::{folder, is_removed, of_process};
+use crate::io::docker;
 use crate::io::systemd::Part;
 
 /// A message names no more processes than this.
@@ -89,6 +90,16 @@ pub fn foreign_groups(parts: &[Part]) -> BTreeSet<PathBuf> {
         }
     }
     groups
+}
+
+/// The control groups of the containers that run, if one of the units is Docker itself. With `live-restore`, they
+/// outlive its stop. A Docker that does not answer is killed, and then its stop has no proof anyway.
+pub async fn containers_of_engine(parts: &[Part]) -> BTreeSet<PathBuf> {
+    if !parts.iter().any(|it| name(it.main_pid).is_some_and(|name| name == "dockerd")) {
+        return BTreeSet::new();
+    }
+    let all = tokio::time::timeout(docker::QUICK_TIMEOUT, docker::running_containers()).await;
+    all.into_iter().flatten().flatten().filter_map(|it| folder(&of_process(it.state.pid)?)).collect()
 }
 
 /// The group in the text of `/proc/PID/cgroup`, unless it belongs to one of the units.

@@ -151,8 +151,10 @@ impl Stop<'_> {
         let units = self.snapshots(&names).await?;
         // An agent answers for its service itself, and a slice for its containers.
         if !is_probed(self.unit) {
+            let containers = processes::containers_of_engine(&parts).await;
             self.kept.note(self.name, |evidence| {
                 observe(evidence, &parts);
+                evidence.groups.extend(containers);
                 for (unit, before) in &units {
                     let seen = evidence.units.entry(unit.clone()).or_default();
                     seen.before_stop(before);
