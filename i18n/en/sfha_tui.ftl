@@ -79,12 +79,10 @@ service-container = { $problem ->
         [waiting] container { $name } waits for another container
         [no-data] container { $name } lacks its files
         [no-image] container { $name } waits for the image that last wrote its files
-        [emptied] a Docker volume was emptied while container { $name } waited
        *[unhealthy] container { $name } is unhealthy
     }
 service-containers-stopped = to start it, use Docker or “sfha service restart { $name }”
 service-containers-docker-stopped = to start it, run “systemctl start docker” on its node
-service-containers-emptied = “sfha service logs { $name }” names the snapshot to copy the files from; to start without those files, run “docker compose up”
 service-containers-no-image = sfha is trying to fetch it; if no node or registry has it, load the image that “sfha service logs { $name }” names, or restore a snapshot of another version
 service-containers-removed = if the project is gone for good, run “sfha service remove { $name }”
 project-no-symlink = this path has to be a symbolic link to

@@ -81,12 +81,10 @@ service-container = { $problem ->
         [waiting] conteneur { $name } en attente d’un autre conteneur
         [no-data] conteneur { $name } privé de ses fichiers
         [no-image] conteneur { $name } en attente de l’image qui a écrit ses fichiers en dernier
-        [emptied] volume Docker vidé pendant l’attente du conteneur { $name }
        *[unhealthy] contrôle de santé du conteneur { $name } en échec
     }
 service-containers-stopped = pour le démarrer, utilisez Docker ou « sfha service restart { $name } »
 service-containers-docker-stopped = pour le démarrer, lancez « systemctl start docker » sur son nœud
-service-containers-emptied = « sfha service logs { $name } » indique l’instantané d’où recopier les fichiers ; pour démarrer sans ces fichiers, lancez « docker compose up »
 service-containers-no-image = sfha tente de la récupérer ; si aucun nœud ni registre ne l’a, chargez l’image qu’indique « sfha service logs { $name } », ou restaurez un instantané d’une autre version
 service-containers-removed = si le projet est abandonné, lancez « sfha service remove { $name } »
 project-no-symlink = ce chemin doit être un lien symbolique vers

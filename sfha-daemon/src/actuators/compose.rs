@@ -57,6 +57,7 @@ mod readiness;
 mod reason;
 mod record;
 mod run;
+mod safekeeping;
 mod snapshots;
 mod standing;
 mod supervision;

@@ -147,8 +147,6 @@ crate::code::codes! {
         NoData = "no-data",
         /// It waits for the image that has last written its files.
         NoImage = "no-image",
-        /// One of its Docker volumes was emptied while it waited, as a prune does. It waits for those files.
-        Emptied = "emptied",
     }
 }
 
@@ -162,7 +160,7 @@ impl ContainerProblem {
     /// Whether the start of its project has left the container out.
     #[must_use]
     pub fn has_not_started(&self) -> bool {
-        matches!(self, Self::NotStarted | Self::Waiting | Self::NoData | Self::NoImage | Self::Emptied)
+        matches!(self, Self::NotStarted | Self::Waiting | Self::NoData | Self::NoImage)
     }
 }
 

@@ -141,24 +141,24 @@ impl Scene {
         self.wait_running(1, "extra monitor player uploader", "browser wiki");
     }
 
-    fn a_prune_does_not_make_a_waiting_container_start_empty(&self) {
-        let folder = "var/lib/docker/volumes/photos_marks/_data";
-        self.run(1, &format!("docker volume prune --force; test ! -e /{folder}/a"));
-        self.wait_running(1, "extra monitor player uploader", "wiki");
-        self.run(1, "touch /media/usb/.sfha-accept; sfha service restart photos || true");
-        self.wait("the status", || {
-            self.run(2, "sfha status").contains("emptied while container browser waited")
-        });
-        self.wait_running(1, "extra monitor player uploader", "wiki");
+    fn a_prune_costs_a_waiting_container_no_file(&self) {
+        let marks = "/var/lib/docker/volumes/photos_marks/_data/a";
+        let links = "/var/lib/sfha-volumes/photos/live/sfha-awaited/photos_marks";
+        let is_so = |script: &str| self.wait(script, || self.0.node(1).sh(script).is_ok());
+        is_so(&format!("test -e {links}"));
+        self.run(1, "docker system prune --volumes --force");
+        is_so(&format!("grep marked {marks} && test -e {links}"));
 
-        let log = self.run(2, "sfha service logs photos | grep photos_marks | tail -1");
-        let snapshot = log.split("snapshot_before=").nth(1).unwrap().split_whitespace().next().unwrap();
-        let files = format!("/var/lib/sfha-volumes/photos/snapshots/{snapshot}-*/{folder}/.");
+        // The files are also there for a start that follows the prune.
         self.run(
             1,
-            &format!("sfha service stop photos --yes; rm /media/usb/.sfha-accept; cp -a {files} /{folder}"),
+            &format!("sfha service stop photos --yes; docker volume prune --force; test ! -e {marks}"),
         );
-        self.says(1, &format!("sfha service start photos || true; cat /{folder}/a"), "marked");
+        self.run(1, "touch /media/usb/.sfha-accept; sfha service start photos || true");
+        self.wait_running(1, "browser extra monitor player uploader", "wiki");
+        self.says(1, "docker exec photos_browser_1 busybox cat /marks/a", "marked");
+        is_so(&format!("test ! -e {links}"));
+        self.run(1, "rm /media/usb/.sfha-accept; sfha service restart photos || true");
         self.wait_running(1, "extra monitor player uploader", "browser wiki");
     }
 
@@ -259,7 +259,7 @@ fn no_container_starts_without_its_data() {
     scene.a_server_without_the_data_is_not_ready();
     scene.a_smaller_spare_is_not_ready();
     scene.each_container_waits_for_its_own_data();
-    scene.a_prune_does_not_make_a_waiting_container_start_empty();
+    scene.a_prune_costs_a_waiting_container_no_file();
     scene.the_owner_starts_a_container_without_its_data();
     scene.the_projects_return_to_their_data();
     scene.a_removal_starts_no_waiting_container_and_names_the_anonymous_volume();

@@ -173,16 +173,10 @@ pub fn replicated_volume<'a>(name: &str, replicated: &'a [String]) -> Option<&'a
     replicated.iter().find(|it| it.ends_with(&format!("/volumes/{name}/_data")))
 }
 
-/// The replicated Docker volumes of a service, each with whether it has files.
-pub async fn filled_volumes(model: &Model, service: &str, replicated: &[String]) -> BTreeMap<String, bool> {
-    let mut all = BTreeMap::new();
-    for key in list(&model.service(service)["volumes"]).filter_map(|it| Mount::read(it)?.source) {
-        let name = model.volume_name(key);
-        if let Some(folder) = replicated_volume(&name, replicated) {
-            all.insert(name, !is_empty(folder.clone()).await);
-        }
-    }
-    all
+/// The replicated folders of the Docker volumes of a service.
+pub fn replicated_volumes(model: &Model, service: &str, replicated: &[String]) -> Vec<String> {
+    let keys = list(&model.service(service)["volumes"]).filter_map(|it| Mount::read(it)?.source);
+    keys.filter_map(|key| replicated_volume(&model.volume_name(key), replicated).cloned()).collect()
 }
 
 /// Whether a folder has no entry, or cannot be read.

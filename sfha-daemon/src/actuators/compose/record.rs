@@ -16,9 +16,6 @@ pub struct Record {
     /// By Compose service, like `stops`.
     pub images: BTreeMap<String, Ran>,
     pub stops: BTreeMap<String, Stop>,
-    /// By service that sfha holds back: its replicated Docker volumes that had files. Without a container that runs,
-    /// a prune takes them for unused.
-    pub awaited: BTreeMap<String, BTreeSet<String>>,
     /// The services that sfha holds back, because they lack their data or their image.
     pub held: BTreeSet<String>,
     /// The IDs of the containers that the owner or a tool has created during the last run.
@@ -125,18 +122,6 @@ impl Record {
         let is_gone = |service| self.stops.get(service).is_some_and(|it| it.is_removed && it.has_lasted);
         self.images.iter().filter(move |(service, _)| !is_gone(*service)).map(|(_, it)| it)
     }
-
-    /// Takes note that a service has to wait. `volumes` says of each of its Docker volumes whether it has files.
-    pub fn hold_back(&mut self, service: &str, volumes: &BTreeMap<String, bool>) {
-        for (name, _) in volumes.iter().filter(|(_, has_files)| **has_files) {
-            self.awaited.entry(service.to_owned()).or_default().insert(name.clone());
-        }
-    }
-
-    /// A Docker volume that has lost its files while the service was held back.
-    pub fn emptied(&self, service: &str, volumes: &BTreeMap<String, bool>) -> Option<&String> {
-        self.awaited.get(service)?.iter().find(|name| volumes.get(*name) == Some(&false))
-    }
 }
 
 #[cfg(test)]
@@ -203,27 +188,6 @@ mod tests {
             (None, [Last, Last]),
         ] {
             assert_eq!(choices(&ran, "app", named, false), expected, "{named:?}");
-        }
-    }
-
-    #[test]
-    fn a_volume_counts_as_emptied_if_it_had_files_while_its_service_waited() {
-        // At each look, the volume has files, is empty, or is not one of the service's.
-        let (full, empty) = (Some(true), Some(false));
-        for (while_held, now, expected) in [
-            (&[full][..], empty, true),
-            (&[full, empty], empty, true),
-            (&[empty, full], empty, true),
-            (&[full, empty], full, false),
-            (&[empty], empty, false),
-            (&[], empty, false),
-            (&[full], None, false),
-        ] {
-            let volumes = |look: Option<bool>| BTreeMap::from_iter(look.map(|it| ("pages".to_owned(), it)));
-            let mut record = Record::default();
-            while_held.iter().for_each(|look| record.hold_back("web", &volumes(*look)));
-            assert_eq!(record.emptied("web", &volumes(now)).is_some(), expected, "{while_held:?} {now:?}");
-            assert_eq!(record.emptied("db", &volumes(now)), None);
         }
     }
 

@@ -26,6 +26,7 @@ use super::{KILL_INTERVAL, Project, Version, data, plan, reason, unreplicated, v
 use crate::io::cgroups;
 use crate::io::docker::{self, Container, Info};
 
+mod awaited;
 mod launch;
 mod owner;
 mod recall;
@@ -158,6 +159,7 @@ impl Project {
             slots: BTreeMap::new(),
             watched: Vec::new(),
             owner: owner::Traces::default(),
+            keeping: None,
             logged: BTreeSet::new(),
             passed: self.noted(Note::Passed).unwrap_or_default(),
             report: Report::default(),
@@ -203,7 +205,8 @@ struct Run<'a> {
     slots: BTreeMap<String, Slot>,
     watched: Vec<Watched>,
     owner: owner::Traces,
-    /// The missing images and emptied Docker volumes that the log has named.
+    keeping: Option<awaited::Keeping>,
+    /// The missing images that the log has named.
     logged: BTreeSet<String>,
     passed: BTreeSet<String>,
     /// As they were noted last.

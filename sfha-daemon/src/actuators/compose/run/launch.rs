@@ -13,7 +13,7 @@ use tracing::{info, warn};
 use super::super::record::{Choice, Offer, Ran};
 use super::super::standing::{self, Dependency, Standing};
 use super::super::supervision::Observation;
-use super::super::{data, local_image, plan, reason, snapshots};
+use super::super::{local_image, plan, reason};
 use super::Run;
 use crate::io::docker::Container;
 use crate::io::docker::images::{self, Image};
@@ -69,14 +69,7 @@ impl Run<'_> {
                 dependencies.push(Dependency { need, standing, is_met });
             }
             let lacking = |problem| Slot::Waiting(Standing::Lacking(problem), Instant::now() + LACK_INTERVAL);
-            let volumes =
-                data::filled_volumes(&self.prepared.model, service, &self.settings.replicated).await;
-            let emptied = self.book.lock().await.record.emptied(service, &volumes).cloned();
             let slot = match standing::wait(&dependencies, self.served.contains(service), self.is_late()) {
-                _ if let Some(volume) = emptied => {
-                    self.log_emptied(service, &volume);
-                    lacking(ContainerProblem::Emptied)
-                }
                 Some(standing) => Slot::Waiting(standing, Instant::now()),
                 None if !self.owner.without_data.contains(service) && self.lacks(service).await => {
                     lacking(ContainerProblem::NoData)
@@ -89,7 +82,6 @@ impl Run<'_> {
                     continue;
                 }
             };
-            self.book.lock().await.record.hold_back(service, &volumes);
             self.slots.insert(service.to_owned(), slot);
         }
         if batch.is_empty() {
@@ -100,15 +92,6 @@ impl Run<'_> {
             self.up(&[service]).await?;
         }
         Ok(true)
-    }
-
-    /// Names the snapshot that has the files, and another one if that expires.
-    fn log_emptied(&mut self, service: &str, volume: &str) {
-        let record_file = self.settings.record_file.as_ref();
-        let snapshot_before = record_file.and_then(|it| snapshots::before_wait(it, service));
-        if self.logged.insert(format!("{volume} {snapshot_before:?}")) {
-            warn!(service, volume, snapshot_before, "a Docker volume was emptied while its container waited");
-        }
     }
 
     /// Returns the services that have not started, and may not be to blame.

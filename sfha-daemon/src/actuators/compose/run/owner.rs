@@ -211,7 +211,6 @@ impl Run<'_> {
         let held =
             self.slots.iter().filter(|(_, slot)| matches!(slot, Slot::Waiting(Standing::Lacking(_), _)));
         book.record.held = held.map(|(service, _)| service.clone()).collect();
-        book.record.awaited.retain(|service, _| matches!(self.slots.get(service), Some(Slot::Waiting(..))));
         book.save().await;
     }
 }

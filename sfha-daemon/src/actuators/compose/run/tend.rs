@@ -44,12 +44,14 @@ impl Run<'_> {
             }
         }
         self.watched.iter_mut().for_each(|it| it.observe(Observation::Runs));
+        self.refill_volumes().await;
         if may_act {
             self.follow_owner().await;
             while self.launch().await? {}
             self.judge()?;
             self.restart_due().await?;
         }
+        self.keep_volumes();
         self.record_stops().await;
         self.report();
         let is_starting = self.slots.keys().any(|it| self.standing(it) == Standing::Pending);
