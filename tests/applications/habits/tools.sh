@@ -18,6 +18,22 @@ settings() {
 	printf '%s,"HostConfig":%s}' "${config%\}}" "$(docker inspect --format '{{json .HostConfig}}' "$1")"
 }
 
+# each_network NAME COMMAND...: runs the command with each network of a container, followed by that container.
+each_network() {
+	container=$1
+	shift
+	# shellcheck disable=SC2016 # for Docker's template
+	for network in $(docker inspect --format '{{range $name, $_ := .NetworkSettings.Networks}}{{$name}} {{end}}' "$container"); do
+		"$@" "$network" "$container"
+	done
+}
+
+# reconnect NETWORK NAME
+reconnect() {
+	docker network disconnect --force "$1" "$2"
+	docker network connect --alias "$2" "$1" "$2"
+}
+
 case $1 in
 publish)
 	# publish VERSION: what a pull of a newer image leaves.
@@ -32,6 +48,7 @@ update)
 	docker wait "$2"
 	docker rm --force "$2"
 	create "$2" "$old"
+	each_network "$2" reconnect
 	docker start "$2"
 	;;
 recreate)
@@ -39,6 +56,7 @@ recreate)
 	old=$(settings "$2")
 	docker stop "$2"
 	docker rename "$2" "$2-old"
+	each_network "$2-old" docker network disconnect --force
 	create "$2" "$old"
 	docker start "$2"
 	docker rm "$2-old"
