@@ -245,4 +245,16 @@ fn images_of_a_registry_and_a_joined_container_follow_on_debian_13() {
     wait_until("version 2", 3 * MAX_WAIT, || run(2, &ask).trim() == "2").unwrap();
     run(1, "sleep 5; docker restart vpn");
     wait_until("the new network", MAX_WAIT, || run(2, &ask).trim() == "2").unwrap();
+
+    // The tag goes back in the registry, and a prune takes the image that has written the files.
+    run(2, "systemd-run --unit again docker-registry serve /root/registry.yml");
+    let first = "$(docker inspect --format '{{.Image}}' vpn)";
+    run(1, "sfha service stop app --yes; docker container prune --force; docker image prune --all --force");
+    run(
+        1,
+        &format!("docker tag {first} {REGISTRY}/app; docker push {REGISTRY}/app; docker rmi {REGISTRY}/app"),
+    );
+    run(1, "sfha service start app || true");
+    wait_until("the application", 3 * MAX_WAIT, || run(2, &ask).trim().parse::<u32>().is_ok()).unwrap();
+    assert_eq!(run(2, &ask).trim(), "2");
 }

@@ -173,19 +173,32 @@ impl Run<'_> {
         Ok(())
     }
 
+    /// Pulls ahead of the start, to see the image first: a registry that has withdrawn a version gives an older one.
+    async fn pull(&self, service: &str) {
+        if self.prepared.written.service(service)["build"].is_null() {
+            // The start meets the same error, and reports it.
+            let _ = self.prepared.model.run(&self.parent, &["pull", "--quiet", service]).await;
+        }
+    }
+
     /// Makes Compose use the image that the service's files may meet, and records it. Returns false if this node
     /// lacks that image.
     async fn provide_image(&mut self, service: &str) -> io::Result<bool> {
-        let (name, mut book) = (self.prepared.written.image_of(service), self.book.lock().await);
-        let (named, record) = (local_image(&name).await?, &mut book.record);
-        let ran = record.images.get(service).cloned();
+        let (name, is_asked) = (self.prepared.written.image_of(service), self.asked.is_some());
+        let ran = self.book.lock().await.record.images.get(service).cloned();
+        let mut named = local_image(&name).await?;
         let last = match &ran {
             Some(ran) if named.as_ref().is_some_and(|it| it.is_same(&ran.image)) => named.clone(),
             Some(ran) => images::find(&ran.image).await?,
             None => None,
         };
-        let is_asked = self.asked.is_some();
-        let offer = Offer { name: &name, named: named.as_ref(), has_last: last.is_some(), is_asked };
+        let missing = Offer { name: &name, named: None, has_last: last.is_some(), is_asked };
+        if named.is_none() && ran.as_ref().is_some_and(|it| it.choose(&missing) == Choice::Named) {
+            self.pull(service).await;
+            named = local_image(&name).await?;
+        }
+        let (offer, mut book) = (Offer { named: named.as_ref(), ..missing }, self.book.lock().await);
+        let record = &mut book.record;
         let next = match (ran, last) {
             (Some(ran), last) if ran.choose(&offer) == Choice::Last => {
                 let Some(image) = last else {
