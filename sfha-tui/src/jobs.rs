@@ -24,6 +24,7 @@ pub mod server;
 mod session;
 pub mod start;
 pub mod volumes;
+pub mod watch;
 
 pub use job::Job;
 pub use session::{CHANGE_TIMEOUT, Daemon, MOVE_TIMEOUT, READ_TIMEOUT, SURVEY_TIMEOUT, Session};

@@ -8,17 +8,16 @@ use sfha_core::config::volume::Size;
 use sfha_proto::message::{NameParams, method};
 use sfha_proto::operation::Transfer;
 use sfha_proto::replication::{CopyParams, CopyState, CopyStatus, DriverProblem};
-use sfha_proto::status::{ServiceState, ServiceStatus, WaitCause};
+use sfha_proto::status::{ClusterStatus, ServiceState, ServiceStatus, WaitCause};
 use sfha_proto::{ErrorCode, Failure};
-use tokio::time::{Instant, sleep};
+use tokio::time::sleep;
 
+use super::watch::{Look, STATUS_DELAY, Verdict};
 use super::{Session, operation};
 use crate::text::escape::visible;
 use crate::text::problem::Problem;
 use crate::text::t;
 use crate::text::words::{Sentence, Tone, copies, operations};
-
-pub const STATUS_INTERVAL: Duration = Duration::from_millis(200);
 
 /// A job gives up when it has seen nothing but trouble for this long. The cluster keeps trying.
 const TROUBLE_TIMEOUT: Duration = Duration::from_secs(30);
@@ -26,12 +25,12 @@ const TROUBLE_TIMEOUT: Duration = Duration::from_secs(30);
 /// A job waits this long for a copy that has only its replay left.
 const REPLAY_TIMEOUT: Duration = Duration::from_secs(600);
 
-/// The status shows a request within this time.
-pub const STATUS_DELAY: Duration = Duration::from_secs(1);
-
 pub async fn find(session: &Session, name: &str) -> Result<ServiceStatus, Problem> {
-    let found =
-        session.status().await?.services.into_iter().find(|it| it.name == name && it.in_sync.is_some());
+    replicated(&session.status().await?, name).cloned()
+}
+
+pub fn replicated<'a>(status: &'a ClusterStatus, name: &str) -> Result<&'a ServiceStatus, Problem> {
+    let found = status.services.iter().find(|it| it.name == name && it.in_sync.is_some());
     found.ok_or_else(|| sfha_core::refusal::invalid("name", name, "not-replicated").into())
 }
 
@@ -42,64 +41,87 @@ pub async fn wait(
     node: Option<&str>,
     is_ready: fn(&ServiceStatus, &CopyStatus) -> bool,
 ) -> Result<Vec<Sentence>, Problem> {
-    let (mut shown, mut first_seen, mut hopeful) = (BTreeMap::new(), BTreeMap::new(), Instant::now());
-    let (begun, mut failing) = (hopeful, Duration::ZERO);
-    loop {
-        let (service, now) = (find(session, name).await?, Timestamp::now());
+    let mut copying = Copying { node, is_ready, seen: Seen::default() };
+    let judge = |look: Look<'_>| match replicated(look.answer, name) {
+        Ok(service) => copying.judge(service, &look),
+        Err(problem) => Verdict::Done(Err(problem)),
+    };
+    session.watch(judge).await?
+}
+
+struct Copying<'a> {
+    node: Option<&'a str>,
+    is_ready: fn(&ServiceStatus, &CopyStatus) -> bool,
+    seen: Seen,
+}
+
+/// What has been seen of the copies. Its times count from the beginning of the wait.
+#[derive(Default)]
+struct Seen {
+    last_look: Duration,
+    last_progress: Duration,
+    /// For how long in all a rebuild has been failing.
+    failing: Duration,
+    /// By node: the percentage that was shown last, in steps of five.
+    shown: BTreeMap<String, u8>,
+    /// By node: the first percentage of its present rebuild, and when that was.
+    first: BTreeMap<String, (u8, Duration)>,
+}
+
+impl Copying<'_> {
+    fn judge(&mut self, service: &ServiceStatus, look: &Look<'_>) -> Verdict<Result<Vec<Sentence>, Problem>> {
+        let (node, seen, waited) = (self.node, &mut self.seen, look.waited);
         let watched = || service.copies.iter().filter(|copy| node.is_none_or(|node| node == copy.node));
-        let mut missing = watched().filter(|copy| !is_ready(&service, copy)).peekable();
+        let mut missing = watched().filter(|copy| !(self.is_ready)(service, copy)).peekable();
         let is_active =
             service.state == ServiceState::Active && service.holder.iter().all(|it| service.is_in_sync(it));
-        let lines = watched().map(|copy| copies::line(&service, copy, now));
+        let lines = watched().map(|copy| copies::line(service, copy, look.now));
         if is_active && missing.peek().is_none() {
-            return Ok(lines.collect());
+            return Verdict::Done(Ok(lines.collect()));
         }
         let advances = |copy: &CopyStatus| {
             copy.state == CopyState::Rebuilding
                 || copy.lag_ms > Some(0)
                 || copy.problem == Some(DriverProblem::Recovering)
-                || (copy.replay_late && begun.elapsed() < REPLAY_TIMEOUT)
+                || (copy.replay_late && waited < REPLAY_TIMEOUT)
         };
         if missing.any(advances) || watched().any(|it| it.percent.is_some()) || service.waits_until.is_some()
         {
-            hopeful = Instant::now();
+            seen.last_progress = waited;
         }
         // A rebuild that fails each time looks like progress in between.
         if watched().any(|copy| copy.state == CopyState::Outdated && copy.problem.is_some()) {
-            failing += STATUS_INTERVAL;
+            seen.failing += waited - seen.last_look;
         }
-        if hopeful.elapsed().max(failing) > TROUBLE_TIMEOUT {
-            let lines: Vec<String> = lines.map(|(_, text)| text).chain([t!("copies-missing-next")]).collect();
-            return Err(Problem::local(
-                "not-in-sync",
-                1,
-                t!("copies-missing", name = name),
-                Some(lines.join("\n  ")),
-            ));
+        seen.last_look = waited;
+        if (waited - seen.last_progress).max(seen.failing) > TROUBLE_TIMEOUT {
+            let lines = Vec::from_iter(lines.map(|(_, text)| text).chain([t!("copies-missing-next")]));
+            let text = t!("copies-missing", name = service.name.as_str());
+            return Verdict::Done(Err(Problem::local("not-in-sync", 1, text, Some(lines.join("\n  ")))));
         }
-        for copy in watched().filter(|copy| copy.state == CopyState::Rebuilding) {
-            let percent = copy.percent.unwrap_or(0);
-            let before = shown.insert(copy.node.clone(), percent / 5);
-            if before > Some(percent / 5) {
-                first_seen.remove(&copy.node);
-                if service.folders.is_empty() && service.unit.starts_with("postgresql@") {
-                    session.progress(Tone::Warn, t!("copy-again", node = copy.node.as_str()));
-                }
-            }
-            let (from, since) = *first_seen.entry(copy.node.clone()).or_insert((percent, Instant::now()));
-            if before != Some(percent / 5) {
-                let text = t!("copy-progress", node = copy.node.as_str(), percent = percent);
-                session.progress(
-                    Tone::Warn,
-                    text + &operations::transfer(estimate(
-                        &service,
-                        percent,
-                        whole_time(from, percent, since.elapsed()),
-                    )),
-                );
+        let rebuilding = watched().filter(|copy| copy.state == CopyState::Rebuilding);
+        Verdict::Wait(rebuilding.flat_map(|copy| seen.news(service, copy, waited)).collect())
+    }
+}
+
+impl Seen {
+    /// The progress of a rebuild, if that has advanced by a step or begun again.
+    fn news(&mut self, service: &ServiceStatus, copy: &CopyStatus, waited: Duration) -> Vec<Sentence> {
+        let (node, percent, mut lines) = (copy.node.as_str(), copy.percent.unwrap_or(0), Vec::new());
+        let before = self.shown.insert(node.to_owned(), percent / 5);
+        if before > Some(percent / 5) {
+            self.first.remove(node);
+            if service.folders.is_empty() && service.unit.starts_with("postgresql@") {
+                lines.push((Tone::Warn, t!("copy-again", node = node)));
             }
         }
-        sleep(STATUS_INTERVAL).await;
+        let (from, since) = *self.first.entry(node.to_owned()).or_insert((percent, waited));
+        if before != Some(percent / 5) {
+            let transfer = estimate(service, percent, whole_time(from, percent, waited - since));
+            let text = t!("copy-progress", node = node, percent = percent);
+            lines.push((Tone::Warn, text + &operations::transfer(transfer)));
+        }
+        lines
     }
 }
 

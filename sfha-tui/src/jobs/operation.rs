@@ -1,23 +1,17 @@
 //! Asks for an operation, and watches it. The cluster carries it out whether or not anybody watches.
 
-use std::time::Duration;
-
 use jiff::Timestamp;
 use serde::Serialize;
 use sfha_proto::compat::Feature;
 use sfha_proto::message::Begun;
 use sfha_proto::operation::{OperationProblem, OperationStatus, OperationStep};
 use sfha_proto::status::{ClusterStatus, Phase};
-use tokio::time::{Instant, sleep};
 
-use super::copies::STATUS_INTERVAL;
+use super::watch::{Look, Verdict};
 use super::{SURVEY_TIMEOUT, Session};
 use crate::text::problem::Problem;
 use crate::text::t;
 use crate::text::words::{Tone, copies, operations, remains};
-
-/// How long the client keeps waiting while the daemon restarts or lacks quorum.
-const ABSENCE_TIMEOUT: Duration = Duration::from_secs(45);
 
 /// Whether the daemon supports operations.
 /// An older one does not, and stops an application for the whole copy of its files.
@@ -49,28 +43,21 @@ pub async fn follow(
     mut watch: impl FnMut(&ClusterStatus),
 ) -> Result<(), Problem> {
     session.progress(Tone::Dim, t!("operation-goes-on"));
-    let (mut seen, mut shown) = (Instant::now(), String::new());
-    while seen.elapsed() < ABSENCE_TIMEOUT {
-        if let Some(status) = session.status().await.ok().filter(|it| it.phase == Phase::Operational)
-            && let Some(operation) = status.operations.iter().find(|it| it.id == id && it.name == name)
-        {
-            watch(&status);
-            if operation.has_ended() || operation.step == OperationStep::Resume {
-                return problem(operation, &status).map_or(Ok(()), Err);
-            }
-            seen = Instant::now();
-            if std::mem::replace(&mut shown, operations::progress(operation)) != shown {
-                session.progress(Tone::Plain, shown.clone());
-            }
+    let judge = |Look { answer: status, .. }: Look<'_>| {
+        let operation = status.operations.iter().find(|it| it.id == id && it.name == name);
+        let Some(operation) = operation.filter(|_| status.phase == Phase::Operational) else {
+            return Verdict::Unknown;
+        };
+        watch(status);
+        match operation.has_ended() || operation.step == OperationStep::Resume {
+            true => Verdict::Done(problem(operation, status).map_or(Ok(()), Err)),
+            false => Verdict::Wait(vec![(Tone::Plain, operations::progress(operation))]),
         }
-        sleep(STATUS_INTERVAL).await;
-    }
-    Err(Problem::local(
-        "connection-lost",
-        1,
-        t!("operation-unknown", name = name),
-        Some(t!("operation-unknown-next")),
-    ))
+    };
+    session.watch(judge).await.map_err(|_| {
+        let (text, next) = (t!("operation-unknown", name = name), t!("operation-unknown-next"));
+        Problem::local("connection-lost", 1, text, Some(next))
+    })?
 }
 
 pub fn problem(operation: &OperationStatus, status: &ClusterStatus) -> Option<Problem> {

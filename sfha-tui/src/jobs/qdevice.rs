@@ -10,8 +10,8 @@ use serde_json::json;
 use sfha_proto::Failure;
 use sfha_proto::message::{QdeviceParams, QdeviceRequest, method};
 use sfha_proto::status::{ClusterStatus, DeviceProblem, QuorumDevice};
-use tokio::time::{Instant, sleep};
 
+use super::watch::{Look, STATUS_DELAY, Verdict};
 use super::{CHANGE_TIMEOUT, Session};
 use crate::text::problem::Problem;
 use crate::text::t;
@@ -19,8 +19,6 @@ use crate::text::words::{self, Sentence, Tone};
 
 /// How long the device may take to vote: every node connects to it.
 const VOTE_TIMEOUT: Duration = Duration::from_secs(45);
-
-const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Device {
@@ -148,25 +146,22 @@ echo '-----END CERTIFICATE-----'
 
 /// Waits until all nodes have the device's vote. A single node needs none.
 async fn wait_for_vote(session: &Session, host: &str) -> Result<ClusterStatus, Problem> {
-    let deadline = Instant::now() + VOTE_TIMEOUT;
     let votes = |device: &QuorumDevice| {
         device.host == host && device.votes == Some(true) && device.without.is_empty()
     };
-    loop {
-        sleep(POLL_INTERVAL).await;
-        let status = session.status().await?;
-        if status.nodes.len() < 2 || status.quorum.device.as_ref().is_some_and(votes) {
-            return Ok(status);
+    let judge = |Look { answer: status, waited, .. }: Look<'_>| {
+        let device = status.quorum.device.as_ref();
+        if waited >= STATUS_DELAY && (status.nodes.len() < 2 || device.is_some_and(votes)) {
+            return Verdict::Done(Ok(status.clone()));
+        } else if waited < VOTE_TIMEOUT {
+            return Verdict::QUIET;
         }
-        if Instant::now() >= deadline {
-            let device = status.quorum.device.as_ref();
-            let code = device.and_then(|device| device.problem.clone()).unwrap_or(DeviceProblem::NoVote);
-            let nodes = device.map(|device| device.without.join(", ")).unwrap_or_default();
-            let why = words::device_problem(&code);
-            let text = t!("concern-device", host = host, nodes = nodes, why = why);
-            return Err(Problem::local("qdevice-silent", 6, text, Some(t!("qdevice-silent-next"))));
-        }
-    }
+        let code = device.and_then(|device| device.problem.clone()).unwrap_or(DeviceProblem::NoVote);
+        let nodes = device.map(|device| device.without.join(", ")).unwrap_or_default();
+        let text = t!("concern-device", host = host, nodes = nodes, why = words::device_problem(&code));
+        Verdict::Done(Err(Problem::local("qdevice-silent", 6, text, Some(t!("qdevice-silent-next")))))
+    };
+    session.watch(judge).await?
 }
 
 #[cfg(test)]

@@ -1,8 +1,8 @@
 //! Removes a service, and waits until the nodes have handed its data back.
 
 use std::collections::BTreeMap;
+use std::convert::Infallible;
 use std::path::Path;
-use std::pin::pin;
 use std::time::Duration;
 
 use serde_json::Value;
@@ -13,9 +13,9 @@ use sfha_proto::message::{NameParams, method};
 use sfha_proto::operation::{OperationStatus, OperationStep};
 use sfha_proto::status::{ClusterStatus, ServiceStatus};
 use sfha_proto::volume::Releases;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::Instant;
 
-use super::copies::STATUS_INTERVAL;
+use super::watch::{Look, Verdict, settled};
 use super::{CHANGE_TIMEOUT, MOVE_TIMEOUT, READ_TIMEOUT, SURVEY_TIMEOUT, Session, operation};
 use crate::text::escape::visible;
 use crate::text::problem::Problem;
@@ -72,26 +72,18 @@ fn recorded<'a>(status: &'a ClusterStatus, name: &str) -> Option<&'a OperationSt
 /// Waits until the project of a removed service runs again. If it does not start, the service is removed all the same,
 /// so the result is only a warning.
 async fn wait_resumed(session: &Session, service: &ServiceStatus) -> Result<Vec<Sentence>, Problem> {
-    loop {
-        let status = session.status().await?;
-        match recorded(&status, &service.name) {
-            Some(it) if it.step == OperationStep::Done => {
-                return Ok(vec![(
-                    Tone::Plain,
-                    t!("done-resumed", node = service.holder.as_deref().unwrap_or_default()),
-                )]);
-            }
-            Some(it) if !it.has_ended() && status.quorum.quorate => sleep(STATUS_INTERVAL).await,
-            ended => {
-                let why = ended.and_then(|it| it.error.clone()).map(|it| Problem::from(it).message);
-                return Ok(why
-                    .into_iter()
-                    .chain([how_to_start(service)])
-                    .map(|it| (Tone::Warn, it))
-                    .collect());
-            }
+    let judge = |Look { answer: status, .. }: Look<'_>| match recorded(status, &service.name) {
+        Some(it) if it.step == OperationStep::Done => {
+            let node = service.holder.as_deref().unwrap_or_default();
+            Verdict::Done(vec![(Tone::Plain, t!("done-resumed", node = node))])
         }
-    }
+        Some(it) if !it.has_ended() && status.quorum.quorate => Verdict::QUIET,
+        ended => {
+            let why = ended.and_then(|it| it.error.clone()).map(|it| Problem::from(it).message);
+            Verdict::Done(why.into_iter().chain([how_to_start(service)]).map(|it| (Tone::Warn, it)).collect())
+        }
+    };
+    Ok(session.watch(judge).await?)
 }
 
 /// Sends a request that applies a config file, and waits until the data of each service that it removes is handed back.
@@ -116,14 +108,22 @@ async fn watch<T>(
     session: &Session,
     request: impl Future<Output = T>,
 ) -> (T, BTreeMap<String, ServiceStatus>) {
-    let (mut request, mut seen) = (pin!(request), BTreeMap::new());
-    loop {
-        let services = session.status().await.into_iter().flat_map(|it| it.services);
-        seen.extend(services.filter(|it| it.in_sync.is_some()).map(|it| (it.name.clone(), it)));
-        if let Ok(outcome) = timeout(STATUS_INTERVAL, &mut request).await {
-            return (outcome, seen);
-        }
+    let mut seen = BTreeMap::new();
+    let mut note = |status: &ClusterStatus| {
+        let replicated = status.services.iter().filter(|it| it.in_sync.is_some());
+        seen.extend(replicated.map(|it| (it.name.clone(), it.clone())));
+        Verdict::<Infallible>::QUIET
+    };
+    if let Ok(before) = session.status().await {
+        note(&before);
     }
+    let mut request = std::pin::pin!(request);
+    let outcome = tokio::select! {
+        biased;
+        outcome = &mut request => outcome,
+        _lost = session.watch(|look| note(look.answer)) => request.await,
+    };
+    (outcome, seen)
 }
 
 /// Waits until the data of a replicated service that has just been removed is handed back, and says where the data is.
@@ -149,42 +149,73 @@ async fn wait_released(
     params: &NameParams,
     has_volume: bool,
 ) -> Result<Option<Sentence>, Problem> {
-    let (name, limit) = (params.name.as_str(), if has_volume { MOVE_TIMEOUT } else { DATABASE_TIMEOUT });
-    let (mut last_progress, mut asked, mut shown, mut has_begun) =
-        (Instant::now(), Instant::now(), None, false);
-    loop {
-        let status = session.status().await?;
+    let (mut asked, mut was_away) = (Instant::now(), false);
+    let ask = async || {
+        let status = settled(session.status().await, &mut was_away)?;
+        if !has_volume || asked.elapsed() < WATCH_INTERVAL {
+            return Ok((status, Releases::default()));
+        }
+        // Without an answer, the status alone counts.
+        let releases = session.call(method::VOLUME_RELEASES, params, READ_TIMEOUT).await.unwrap_or_default();
+        asked = Instant::now();
+        Ok((status, releases))
+    };
+    let mut releasing = Releasing { name: &params.name, has_volume, ..Releasing::default() };
+    session.watch_by(ask, |look| releasing.judge(&look)).await?
+}
+
+/// What has been seen of the nodes that hand the data of a service back.
+#[derive(Default)]
+struct Releasing<'a> {
+    name: &'a str,
+    has_volume: bool,
+    has_begun: bool,
+    /// When a node last copied files, from the beginning of the wait.
+    last_progress: Duration,
+    /// The percentage that was shown last, in steps of five.
+    shown: Option<u8>,
+}
+
+impl Releasing<'_> {
+    fn judge(
+        &mut self,
+        look: &Look<'_, (ClusterStatus, Releases)>,
+    ) -> Verdict<Result<Option<Sentence>, Problem>> {
+        let (name, has_volume, (status, releases)) = (self.name, self.has_volume, look.answer);
         let Some(left) = status.releasing.get(name) else {
             let done = if has_volume { t!("done-volume-released", name = name) } else { t!("done-released") };
-            return Ok((has_volume || has_begun).then_some((Tone::Plain, done)));
+            return Verdict::Done(Ok((has_volume || self.has_begun).then_some((Tone::Plain, done))));
         };
-        has_begun = true;
+        self.has_begun = true;
         let text = t!("concern-releasing", name = name, nodes = left.join(", "));
         if !status.nodes.iter().any(|node| node.daemon && left.contains(&node.name)) {
-            return Ok(Some((Tone::Warn, text)));
+            return Verdict::Done(Ok(Some((Tone::Warn, text))));
         }
-        if has_volume && asked.elapsed() > WATCH_INTERVAL {
-            // Errors are ignored, because an older daemon does not know this request.
-            let found: Releases =
-                session.call(method::VOLUME_RELEASES, params, READ_TIMEOUT).await.unwrap_or_default();
-            asked = Instant::now();
-            if let Some(removal) = status.operations.iter().find(|it| it.name == name && it.percent.is_some())
-                && std::mem::replace(&mut shown, removal.percent.map(|it| it / 5)) != shown
-            {
-                session.progress(Tone::Warn, words::operations::progress(removal));
+        let failed = |next| Verdict::Done(Err(Problem::local("not-released", 1, text.clone(), Some(next))));
+        for (node, release) in &releases.nodes {
+            if let Some(problem) = &release.problem {
+                let problem = words::copies::problem(problem);
+                return failed(t!("releasing-failed", node = node.as_str(), problem = problem));
             }
-            for (node, release) in found.nodes {
-                if let Some(problem) = &release.problem {
-                    let next = t!("releasing-failed", node = node, problem = words::copies::problem(problem));
-                    return Err(Problem::local("not-released", 1, text, Some(next)));
-                }
-                last_progress = if release.is_copying { asked } else { last_progress };
+            if release.is_copying {
+                self.last_progress = look.waited;
             }
         }
-        if last_progress.elapsed() > limit {
-            return Err(Problem::local("not-released", 1, text, Some(t!("releasing-next"))));
+        if look.waited - self.last_progress > if has_volume { MOVE_TIMEOUT } else { DATABASE_TIMEOUT } {
+            return failed(t!("releasing-next"));
         }
-        sleep(STATUS_INTERVAL).await;
+        let removal = status.operations.iter().find(|it| it.name == name && it.percent.is_some());
+        let is_new = |it: &&OperationStatus| {
+            look.waited > WATCH_INTERVAL
+                && std::mem::replace(&mut self.shown, it.percent.map(|it| it / 5)) != self.shown
+        };
+        Verdict::Wait(
+            removal
+                .filter(is_new)
+                .map(|it| (Tone::Warn, words::operations::progress(it)))
+                .into_iter()
+                .collect(),
+        )
     }
 }
 

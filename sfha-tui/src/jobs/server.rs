@@ -10,9 +10,8 @@ use sfha_proto::protect::{ProtectParams, ProtectPlan};
 use sfha_proto::readiness::Obstacle;
 use sfha_proto::replication::CopyState;
 use sfha_proto::status::{ClusterStatus, Phase, ServiceState, ServiceStatus};
-use tokio::time::{Instant, sleep};
 
-use super::copies::STATUS_DELAY;
+use super::watch::{Look, STATUS_DELAY, Verdict};
 use super::{SURVEY_TIMEOUT, Session};
 use crate::text::problem::Problem;
 use crate::text::t;
@@ -34,35 +33,9 @@ pub async fn follow(session: &Session, plan: &ProtectPlan) -> Result<Vec<Sentenc
         return Ok(Vec::new());
     }
     session.progress(Tone::Dim, t!("operation-goes-on"));
-    let (mut watch, mut shown, mut last_progress) =
-        (Watch { plan, failures: BTreeMap::new() }, String::new(), Instant::now());
-    loop {
-        sleep(STATUS_DELAY).await;
-        let is_late = last_progress.elapsed() > IDLE_TIMEOUT;
-        let status = match session.status().await {
-            Ok(status) if status.phase == Phase::Operational || is_late => status,
-            Err(problem) if is_late => return Err(problem),
-            _ => continue,
-        };
-        watch.note_failures(&status);
-        let ready = watch.services(&status).filter(|it| is_settled(it)).count();
-        if is_late || ready + watch.failures.len() >= plan.services.len() {
-            return watch.outcome(&status);
-        }
-        if watch.operations(&status).next().is_some() || watch.services(&status).any(is_busy) {
-            last_progress = Instant::now();
-        }
-        let step = watch
-            .operations(&status)
-            .find(|it| it.step != OperationStep::Queued)
-            .map(words::operations::progress);
-        let count = t!("protect-progress", count = ready, all = plan.services.len());
-        let line = Vec::from_iter([count].into_iter().chain(step)).join(" ");
-        if !shown.starts_with(&line) {
-            session.progress(Tone::Plain, line.clone());
-            shown = line;
-        }
-    }
+    let mut watch =
+        Watch { plan, failures: BTreeMap::new(), shown: String::new(), last_progress: Duration::ZERO };
+    session.watch(|look| watch.judge(&look)).await?
 }
 
 /// Whether a service runs, and only an operator can provide what other nodes still lack for it.
@@ -86,9 +59,39 @@ struct Watch<'a> {
     plan: &'a ProtectPlan,
     /// Why an addition has failed, by service. The status forgets a failed addition while others may go on for hours.
     failures: BTreeMap<String, String>,
+    shown: String,
+    /// From the beginning of the wait.
+    last_progress: Duration,
 }
 
 impl Watch<'_> {
+    fn judge(
+        &mut self,
+        &Look { answer: status, waited, .. }: &Look<'_>,
+    ) -> Verdict<Result<Vec<Sentence>, Problem>> {
+        let is_late = waited - self.last_progress > IDLE_TIMEOUT;
+        // The first status may have the failure of an earlier attempt.
+        if waited < STATUS_DELAY || (status.phase != Phase::Operational && !is_late) {
+            return Verdict::QUIET;
+        }
+        self.note_failures(status);
+        let (ready, all) =
+            (self.services(status).filter(|it| is_settled(it)).count(), self.plan.services.len());
+        if is_late || ready + self.failures.len() >= all {
+            return Verdict::Done(self.outcome(status));
+        }
+        if self.operations(status).next().is_some() || self.services(status).any(is_busy) {
+            self.last_progress = waited;
+        }
+        let step = self.operations(status).find(|it| it.step != OperationStep::Queued);
+        let count = t!("protect-progress", count = ready, all = all);
+        let line = Vec::from_iter([count].into_iter().chain(step.map(words::operations::progress))).join(" ");
+        if !self.shown.starts_with(&line) {
+            self.shown = line;
+        }
+        Verdict::Wait(vec![(Tone::Plain, self.shown.clone())])
+    }
+
     fn has(&self, name: &str) -> bool {
         self.plan.services.iter().any(|it| it.name == name)
     }

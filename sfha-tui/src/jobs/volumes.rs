@@ -7,9 +7,9 @@ use sfha_proto::operation::OperationStep;
 use sfha_proto::replication::CopyStatus;
 use sfha_proto::status::ServiceStatus;
 use sfha_proto::volume::SnapshotParams;
-use tokio::time::{Instant, sleep};
 
-use super::copies::{self, STATUS_INTERVAL};
+use super::copies::{self, replicated};
+use super::watch::{Look, Verdict};
 use super::{CHANGE_TIMEOUT, READ_TIMEOUT, Session, operation, start};
 use crate::text::problem::Problem;
 use crate::text::t;
@@ -41,51 +41,48 @@ pub async fn restore(session: &Session, params: &SnapshotParams) -> Result<Vec<S
 
 /// Waits for the first import of a service that was just added on this node. Fails if the cluster gives it up.
 pub async fn wait_imported(session: &Session, name: &str) -> Result<(), Problem> {
-    let (mut shown, mut hopeful) = (0, Instant::now());
-    while hopeful.elapsed() < IMPORT_TIMEOUT {
-        let status = session.status().await?;
+    let (mut shown, mut last_progress) = (0, Duration::ZERO);
+    let judge = |Look { answer: status, waited, .. }: Look<'_>| {
         let operations = || status.operations.iter().filter(|it| it.name == name);
-        if let Some(problem) = operations().find_map(|it| operation::problem(it, &status)) {
-            return Err(problem);
+        if let Some(problem) = operations().find_map(|it| operation::problem(it, status)) {
+            return Verdict::Done(Err(problem));
         }
-        let Some(import) = operations().find(|it| it.step == OperationStep::Import) else { break };
-        if let Some(percent) = import.percent {
-            hopeful = Instant::now();
-            if std::mem::replace(&mut shown, percent / 5) != percent / 5 {
-                session.progress(
-                    Tone::Warn,
-                    t!("copy-progress", node = status.node.as_str(), percent = percent),
-                );
+        match operations().find(|it| it.step == OperationStep::Import).map(|it| it.percent) {
+            Some(Some(percent)) => {
+                last_progress = waited;
+                let is_new = std::mem::replace(&mut shown, percent / 5) != percent / 5;
+                let line = (Tone::Warn, t!("copy-progress", node = status.node.as_str(), percent = percent));
+                Verdict::Wait(is_new.then_some(line).into_iter().collect())
             }
+            Some(None) if waited - last_progress < IMPORT_TIMEOUT => Verdict::QUIET,
+            _ => Verdict::Done(Ok(())),
         }
-        sleep(STATUS_INTERVAL).await;
-    }
-    Ok(())
+    };
+    session.watch(judge).await?
 }
 
 /// Waits until the status shows the precopy of a folder that was just added, which takes the next
 /// reports of the copies.
-pub async fn wait_precopy_begun(session: &Session, name: &str) {
-    let begun = Instant::now();
+pub async fn wait_precopy_begun(session: &Session, name: &str) -> Result<(), Problem> {
     let is_as_before =
-        |it: ServiceStatus| it.holder.is_some() && it.copies.iter().all(|copy| copy.problem.is_none());
-    while begun.elapsed() < READ_TIMEOUT && copies::find(session, name).await.is_ok_and(is_as_before) {
-        sleep(STATUS_INTERVAL).await;
-    }
+        |it: &ServiceStatus| it.holder.is_some() && it.copies.iter().all(|copy| copy.problem.is_none());
+    let has_begun = |look: Look<'_>| {
+        look.waited >= READ_TIMEOUT || !replicated(look.answer, name).is_ok_and(is_as_before)
+    };
+    session.watch(|look| Verdict::of(has_begun(look).then_some(()))).await?;
     session.progress(Tone::Warn, t!("folder-goes-on"));
+    Ok(())
 }
 
 /// After a stop. Returns the line that names the node, if the service has a volume and its last primary is here.
 pub async fn wait_editable(session: &Session, name: &str) -> Option<String> {
-    let begun = Instant::now();
-    while begun.elapsed() < READ_TIMEOUT {
-        let service = copies::find(session, name).await.ok().filter(|it| !it.folders.is_empty())?;
-        if let Some(line) = words::copies::editable(&service) {
-            return Some(line);
+    let judge = |look: Look<'_>| match replicated(look.answer, name) {
+        Ok(service) if !service.folders.is_empty() && look.waited < READ_TIMEOUT => {
+            Verdict::of(words::copies::editable(service).map(Some))
         }
-        sleep(STATUS_INTERVAL).await;
-    }
-    None
+        _ => Verdict::Done(None),
+    };
+    session.watch(judge).await.ok().flatten()
 }
 
 /// Waits until it is so of all copies that are here.
@@ -94,19 +91,16 @@ pub async fn wait_all(
     name: &str,
     is_so: impl Fn(&CopyStatus) -> bool,
 ) -> Result<(), Problem> {
-    let begun = Instant::now();
-    loop {
-        let service = copies::find(session, name).await?;
-        if service.copies.iter().filter(|it| it.volume.is_some()).all(&is_so) {
-            return Ok(());
-        } else if begun.elapsed() > CHANGE_TIMEOUT {
-            return Err(Problem::local(
-                "not-in-sync",
-                1,
-                t!("copies-missing", name = name),
-                Some(t!("copies-missing-next")),
-            ));
+    let judge = |look: Look<'_>| match replicated(look.answer, name) {
+        Err(problem) => Verdict::Done(Err(problem)),
+        Ok(service) if service.copies.iter().filter(|it| it.volume.is_some()).all(&is_so) => {
+            Verdict::Done(Ok(()))
         }
-        sleep(STATUS_INTERVAL).await;
-    }
+        Ok(_) if look.waited <= CHANGE_TIMEOUT => Verdict::QUIET,
+        Ok(_) => {
+            let (text, next) = (t!("copies-missing", name = name), t!("copies-missing-next"));
+            Verdict::Done(Err(Problem::local("not-in-sync", 1, text, Some(next))))
+        }
+    };
+    session.watch(judge).await?
 }

@@ -10,12 +10,12 @@ use sfha_proto::documents::{self, sorted};
 use sfha_proto::message::{NameParams, method};
 use sfha_proto::status::{ResourceProblem, VipState, VipStatus};
 use sfha_proto::{ErrorCode, Failure, Secret};
-use tokio::time::{Instant, sleep};
 
-use super::{CHANGE_TIMEOUT, ask, call, show, status};
+use super::{CHANGE_TIMEOUT, ask, call, session, show, status};
 use crate::cli::table::Table;
 use crate::cli::{CarrierArgs, Global};
 use crate::jobs::start::RETRY_TIMEOUT;
+use crate::jobs::watch::{Look, Verdict};
 use crate::text::paint::{self, Paint};
 use crate::text::problem::Problem;
 use crate::text::t;
@@ -26,8 +26,6 @@ const ROUTING_TIMEOUT: Duration = Duration::from_secs(310);
 
 /// How long a VIP is waited for that has had a problem all the time.
 const TROUBLE_TIMEOUT: Duration = Duration::from_secs(30);
-
-const STATUS_INTERVAL: Duration = Duration::from_millis(200);
 
 pub async fn add(
     global: &Global,
@@ -87,32 +85,29 @@ fn typed_secret(via: Via) -> Result<Option<String>, Problem> {
 
 /// Waits until the providers have routed those of these VIPs that have one, and returns them.
 pub async fn routed(global: &Global, names: &[&str]) -> Result<Vec<VipStatus>, Problem> {
-    let (started, mut is_reported) = (Instant::now(), global.json);
-    let mut was_well = started;
-    loop {
-        // The change is made, whatever happens to this connection.
-        let Ok(status) = status(global).await else { return Ok(Vec::new()) };
-        let mut vips = status.vips;
-        vips.retain(|vip| vip.via.has_provider() && names.contains(&vip.name.as_str()));
+    let mut was_well = Duration::ZERO;
+    let judge = |Look { answer: status, waited, .. }: Look<'_>| {
+        let vips =
+            status.vips.iter().filter(|vip| vip.via.has_provider() && names.contains(&vip.name.as_str()));
         let is_due =
             |vip: &&VipStatus| vip.carrier_state != CarrierState::Here && vip.state != VipState::Stopped;
-        let Some(late) = vips.iter().find(is_due).filter(|_| !status.maintenance) else {
-            for (tone, text) in vips.iter().filter_map(carrier::state).filter(|_| !global.json) {
-                paint::out(&format!("{} {text}\n", Paint::stdout().mark(tone)));
-            }
-            return Ok(vips);
+        let Some(late) = vips.clone().find(is_due).filter(|_| !status.maintenance) else {
+            return Verdict::Done(Ok(Vec::from_iter(vips.cloned())));
         };
         if !has_trouble(late) {
-            was_well = Instant::now();
+            was_well = waited;
         }
-        if let Some(problem) = reason_to_stop(late, started.elapsed(), was_well.elapsed()) {
-            return Err(problem);
+        match reason_to_stop(late, waited, waited - was_well) {
+            Some(problem) => Verdict::Done(Err(problem)),
+            None => Verdict::Wait(vec![(Tone::Plain, t!("carrier-waiting", driver = late.via.title()))]),
         }
-        if !std::mem::replace(&mut is_reported, true) {
-            paint::err(&t!("carrier-waiting", driver = late.via.title()));
-        }
-        sleep(STATUS_INTERVAL).await;
+    };
+    // The change is made, whatever becomes of this daemon.
+    let vips = session(global).watch(judge).await.unwrap_or(Ok(Vec::new()))?;
+    for (tone, text) in vips.iter().filter_map(carrier::state).filter(|_| !global.json) {
+        paint::out(&format!("{} {text}\n", Paint::stdout().mark(tone)));
     }
+    Ok(vips)
 }
 
 /// The node that has the VIP or is to have it, if its last call has failed.

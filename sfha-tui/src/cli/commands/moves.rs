@@ -16,13 +16,12 @@ use super::{CHANGE_TIMEOUT, ask, call, end_or_explain, session, show, simulate, 
 use crate::cli::Global;
 use crate::client::Connection;
 use crate::jobs::start::PROGRESS_DELAY;
+use crate::jobs::watch::{Look, Verdict};
 use crate::jobs::{MOVE_TIMEOUT, copies};
 use crate::text::paint::{self, Paint};
 use crate::text::problem::Problem;
 use crate::text::{t, words};
 
-/// Time between two checks of what a node still holds.
-const STATUS_INTERVAL: Duration = Duration::from_millis(200);
 /// As often as the primary measures the lag of its copies.
 const CATCH_UP_INTERVAL: Duration = Duration::from_secs(2);
 const CATCH_UP_NOTE_DELAY: Duration = Duration::from_secs(10);
@@ -225,44 +224,43 @@ pub async fn standby(global: &Global, node: Option<String>) -> Result<(), Proble
 
 /// Waits until the resources of a node in standby have left it, and reports what became of them.
 async fn emptied(global: &Global, node: Option<&str>) -> String {
-    let started = Instant::now();
-    loop {
-        let Ok(status) = status(global).await else {
-            // The node is in standby, whatever happens to this connection.
-            return node.map_or_else(|| t!("done-standby-here"), |node| t!("done-standby", node = node));
-        };
-        let node = node.unwrap_or(&status.node);
-        if !status.nodes.iter().any(|known| known.name == node && known.standby) {
-            // The status is older than the request, or another operator has already ended the standby.
-            return t!("done-standby", node = node);
-        }
-        let left = held(&status, node);
-        let unsent = Vec::from_iter(status.services.iter().filter(|it| it.waits_for_writes_of(node)));
-        let may_be_edited = status.services.iter().any(|it| it.stopped && !it.folders.is_empty());
-        let is_settled = status.phase == Phase::Operational
-            && (!may_be_edited || !unsent.is_empty() || started.elapsed() > EDIT_DELAY)
-            && unsent.iter().all(|it| {
-                // The copies of a database are only compared once a node is to take it.
-                let is_idle = it.folders.is_empty() && it.holder.is_none() && it.target.is_none();
-                is_idle || !it.can_pass_on_writes_of(node) || status.is_maintained(&it.name)
-            })
-            && left.iter().all(|(name, problem)| {
-                status.is_maintained(name) || *problem == Some(&ResourceProblem::StopFailed)
-            });
-        if is_settled || started.elapsed() > MOVE_TIMEOUT {
-            let names = left.iter().map(|(name, _)| *name).collect::<Vec<_>>().join(", ");
-            if left.is_empty() && !unsent.is_empty() {
-                let names = Vec::from_iter(unsent.iter().map(|it| it.name.as_str())).join(", ");
-                return t!("done-standby-unsent", node = node, names = names);
-            }
-            return match (left.is_empty(), left.iter().all(|(name, _)| status.is_maintained(name))) {
-                (true, _) => t!("done-standby-empty", node = node),
-                (false, true) => t!("done-standby-maintenance", node = node, names = names),
-                (false, false) => t!("done-standby-left", node = node, names = names),
-            };
-        }
-        tokio::time::sleep(STATUS_INTERVAL).await;
+    // The node is in standby, whatever becomes of this daemon.
+    let plain = |_| node.map_or_else(|| t!("done-standby-here"), |node| t!("done-standby", node = node));
+    session(global).watch(|look| Verdict::of(judge_standby(&look, node))).await.unwrap_or_else(plain)
+}
+
+fn judge_standby(&Look { answer: status, waited, .. }: &Look<'_>, node: Option<&str>) -> Option<String> {
+    let node = node.unwrap_or(&status.node);
+    if !status.nodes.iter().any(|known| known.name == node && known.standby) {
+        // The status is older than the request, or another operator has already ended the standby.
+        return Some(t!("done-standby", node = node));
     }
+    let left = held(status, node);
+    let unsent = Vec::from_iter(status.services.iter().filter(|it| it.waits_for_writes_of(node)));
+    let may_be_edited = status.services.iter().any(|it| it.stopped && !it.folders.is_empty());
+    let is_settled = status.phase == Phase::Operational
+        && (!may_be_edited || !unsent.is_empty() || waited > EDIT_DELAY)
+        && unsent.iter().all(|it| {
+            // The copies of a database are only compared once a node is to take it.
+            let is_idle = it.folders.is_empty() && it.holder.is_none() && it.target.is_none();
+            is_idle || !it.can_pass_on_writes_of(node) || status.is_maintained(&it.name)
+        })
+        && left.iter().all(|(name, problem)| {
+            status.is_maintained(name) || *problem == Some(&ResourceProblem::StopFailed)
+        });
+    if !is_settled && waited <= MOVE_TIMEOUT {
+        return None;
+    }
+    let names = Vec::from_iter(left.iter().map(|(name, _)| *name)).join(", ");
+    Some(match (left.is_empty(), left.iter().all(|(name, _)| status.is_maintained(name))) {
+        (true, _) if unsent.is_empty() => t!("done-standby-empty", node = node),
+        (true, _) => {
+            let names = Vec::from_iter(unsent.iter().map(|it| it.name.as_str())).join(", ");
+            t!("done-standby-unsent", node = node, names = names)
+        }
+        (false, true) => t!("done-standby-maintenance", node = node, names = names),
+        (false, false) => t!("done-standby-left", node = node, names = names),
+    })
 }
 
 /// The resources that a node holds, and their problems.

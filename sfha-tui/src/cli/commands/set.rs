@@ -75,7 +75,7 @@ async fn set<T: Serialize + Default + PartialEq>(
         applied = call(global, method, &params, SURVEY_TIMEOUT).await?;
         let folders = |it: &Option<serde_json::Value>| it.as_ref()?.pointer("/replicas/folders").cloned();
         if applied.done.changes.iter().any(|it| folders(&it.from) != folders(&it.to)) {
-            volumes::wait_precopy_begun(&session(global), name).await;
+            volumes::wait_precopy_begun(&session(global), name).await?;
         }
     }
     applied.done.dry_run = params.dry_run;

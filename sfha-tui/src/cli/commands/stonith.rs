@@ -1,7 +1,7 @@
 //! `sfha stonith`
 
 use std::io::IsTerminal;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::{Value, json};
 use sfha_proto::documents::{self, Fenced, sorted};
@@ -13,22 +13,21 @@ use sfha_proto::fencing::{
 use sfha_proto::message::method;
 use sfha_proto::{ErrorCode, Failure};
 
-use super::{CHANGE_TIMEOUT, READ_TIMEOUT, ask, call, change, show};
+use super::{CHANGE_TIMEOUT, READ_TIMEOUT, ask, call, change, session, show};
 use crate::cli::{Global, StonithTask};
+use crate::jobs::watch::{Look, Verdict};
 use crate::text::fencing;
-use crate::text::paint;
 use crate::text::problem::Problem;
 use crate::text::t;
+use crate::text::words::Tone;
 
 pub mod setup;
 mod text;
 
 /// Time limit of a test, which tries every level of every node in turn.
 const TEST_TIMEOUT: Duration = Duration::from_secs(300);
-const STATUS_INTERVAL: Duration = Duration::from_millis(200);
 /// How long `sfha stonith fence` waits for the node to be off.
 const FENCE_TIMEOUT: Duration = Duration::from_secs(180);
-const POLL_INTERVAL: Duration = Duration::from_millis(300);
 
 pub async fn run(global: &Global, task: StonithTask) -> Result<(), Problem> {
     match task {
@@ -96,37 +95,29 @@ async fn fence(global: &Global, node: String, dry_run: bool) -> Result<(), Probl
 
 /// Waits until the node is fenced, and prints each phase once.
 async fn follow(global: &Global, name: &str) -> Result<NodeFencing, Problem> {
-    let until = Instant::now() + FENCE_TIMEOUT;
-    let quiet = global.json || !std::io::stderr().is_terminal();
-    let mut last: Option<NodeFencing> = None;
-    loop {
-        let status: FencingStatus = call(global, method::STONITH_STATUS, &json!({}), READ_TIMEOUT).await?;
-        let node = status.fencing.nodes.into_iter().find(|node| node.name == name);
-        match (node, &last) {
-            (Some(node), _) if node.phase == Some(FencingPhase::Fenced) => return Ok(node),
-            (Some(node), _) if node.phase == Some(FencingPhase::Failed) => {
+    let (is_shown, mut last) = (std::io::stderr().is_terminal(), None);
+    let ask = async || call(global, method::STONITH_STATUS, &json!({}), READ_TIMEOUT).await;
+    let judge =
+        |look: Look<'_, FencingStatus>| match look.answer.fencing.nodes.iter().find(|it| it.name == name) {
+            Some(node) if node.phase == Some(FencingPhase::Failed) => {
                 let unknown = || {
                     Failure::new(ErrorCode::FenceFailed).with("driver", "stonith").with("cause", "unknown")
                 };
-                return Err(node.error.unwrap_or_else(unknown).into());
+                Verdict::Done(Err(node.error.clone().unwrap_or_else(unknown).into()))
             }
-            (Some(node), _) if node.phase.is_some() => {
-                let known = last.as_ref().map(|last| (last.phase, last.held));
-                if !quiet && known != Some((node.phase, node.held)) {
-                    let (_, word) = fencing::phase(node.phase);
-                    paint::err(&format!("  {word} {}", fencing::details(&node, 0)));
-                }
-                last = Some(node);
+            Some(node) if node.phase == Some(FencingPhase::Fenced) => Verdict::Done(Ok(node.clone())),
+            // A node that has lost its phase is a member again already.
+            Some(node) if node.phase.is_none() && last.is_some() => Verdict::Done(Ok(node.clone())),
+            _ if look.waited >= FENCE_TIMEOUT => Verdict::Done(Err(timed_out().into())),
+            Some(node)
+                if node.phase.is_some() && last.replace((node.phase, node.held)) != last && is_shown =>
+            {
+                let line = format!("  {} {}", fencing::phase(node.phase).1, fencing::details(node, 0));
+                Verdict::Wait(vec![(Tone::Plain, line)])
             }
-            // No phase any more: the node is a member again already.
-            (Some(node), Some(_)) => return Ok(node),
-            _ => {}
-        }
-        if Instant::now() >= until {
-            return Err(timed_out().into());
-        }
-        tokio::time::sleep(POLL_INTERVAL).await;
-    }
+            _ => Verdict::QUIET,
+        };
+    session(global).watch_by(ask, judge).await?
 }
 
 fn timed_out() -> Failure {
@@ -137,20 +128,20 @@ fn timed_out() -> Failure {
 async fn unfence(global: &Global, node: String) -> Result<(), Problem> {
     let params = FencedNodeParams { node: node.clone() };
     let _: Value = call(global, method::STONITH_UNFENCE, &params, CHANGE_TIMEOUT).await?;
-    let begun = Instant::now();
-    let done = loop {
-        let all = FencingHistoryParams { limit: None };
-        let history = call::<_, FencingHistory>(global, method::STONITH_HISTORY, &all, READ_TIMEOUT).await;
-        let entries = history.map(|history| history.entries).unwrap_or_default();
+    let all = FencingHistoryParams { limit: None };
+    let ask = async || call(global, method::STONITH_HISTORY, &all, READ_TIMEOUT).await;
+    let asked = || Ok(t!("done-unfence", node = node.as_str()));
+    let judge = |look: Look<'_, FencingHistory>| {
         let steps = [FencingHappened::SwitchOn, FencingHappened::SwitchedOn, FencingHappened::SwitchOnFailed];
-        match entries.into_iter().rfind(|entry| entry.node == node && steps.contains(&entry.what)) {
-            Some(FencingEntry { error: Some(failure), .. }) => return Err(failure.into()),
+        match look.answer.entries.iter().rfind(|entry| entry.node == node && steps.contains(&entry.what)) {
+            Some(FencingEntry { error: Some(failure), .. }) => Verdict::Done(Err(failure.clone())),
             Some(FencingEntry { what: FencingHappened::SwitchedOn, .. }) => {
-                break t!("event-unfence-done", node = node.as_str());
+                Verdict::Done(Ok(t!("event-unfence-done", node = node.as_str())))
             }
-            Some(_) if begun.elapsed() < TEST_TIMEOUT => tokio::time::sleep(STATUS_INTERVAL).await,
-            _ => break t!("done-unfence", node = node.as_str()),
+            Some(_) if look.waited < TEST_TIMEOUT => Verdict::QUIET,
+            _ => Verdict::Done(asked()),
         }
     };
+    let done = session(global).watch_by(ask, judge).await.unwrap_or_else(|_| asked())?;
     show(global, &documents::done(), |_, _| format!("{done}\n"))
 }

@@ -4,43 +4,49 @@ use std::time::Duration;
 
 use sfha_proto::ErrorCode;
 use sfha_proto::status::ClusterStatus;
-use tokio::time::{Instant, sleep};
+use tokio::time::timeout;
 
-use super::{show, status};
+use super::{session, show, status};
 use crate::cli::Global;
+use crate::jobs::watch::{Look, Lost, Verdict};
 use crate::model::assess;
 use crate::text::problem::Problem;
 use crate::text::{format, t};
-
-const STATUS_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Prints the status once it has no concerns. A daemon that does not answer yet is waited for.
 ///
 /// # Errors
 /// `timed-out`, with what is still wrong.
 pub async fn until_all_ok(global: &Global, limit: Duration, mixed_versions: bool) -> Result<(), Problem> {
-    let begun = Instant::now();
-    loop {
-        let is_over = begun.elapsed() >= limit;
-        let wrong = match status(global).await {
+    let judge = |Look { answer: status, .. }: Look<'_>| {
+        let is_ok = !awaits_check(status) && concerns(status.clone(), mixed_versions).is_empty();
+        Verdict::of(is_ok.then(|| status.clone()))
+    };
+    // The operator's limit also counts for an absent daemon, however long it is.
+    let all_ok = async {
+        loop {
+            match session(global).watch_by(async || status(global).await, judge).await {
+                Err(Lost(problem)) if !problem.is(ErrorCode::NotPermitted) => {}
+                outcome => return outcome.map_err(Problem::from),
+            }
+        }
+    };
+    let wrong = match timeout(limit, all_ok).await {
+        Ok(status) => return show(global, &status?, show::status),
+        Err(_) => match status(global).await {
             Ok(status) => match concerns(status.clone(), mixed_versions) {
-                // A check that has not failed yet is waited for, but is no error: it may have a long interval.
-                wrong if wrong.is_empty() && (is_over || !awaits_check(&status)) => {
-                    return show(global, &status, show::status);
-                }
+                // A check that has not failed yet is no error: it may have a long interval.
+                wrong if wrong.is_empty() => return show(global, &status, show::status),
                 wrong => wrong,
             },
             Err(problem) if problem.is(ErrorCode::NotPermitted) => return Err(problem),
             Err(problem) => vec![problem.message],
-        };
-        if is_over {
-            let time = format::age(i64::try_from(limit.as_secs()).unwrap_or(i64::MAX));
-            let message = format!("{}\n  {}", t!("not-all-ok", time = time), wrong.join("\n  "));
-            let code = ErrorCode::TimedOut;
-            return Err(Problem::local(&code.as_str(), code.exit_status(), message, None));
-        }
-        sleep(STATUS_INTERVAL).await;
-    }
+        },
+    };
+    let time = format::age(i64::try_from(limit.as_secs()).unwrap_or(i64::MAX));
+    let message = format!("{}\n  {}", t!("not-all-ok", time = time), wrong.join("\n  "));
+    let code = ErrorCode::TimedOut;
+    Err(Problem::local(&code.as_str(), code.exit_status(), message, None))
 }
 
 fn awaits_check(status: &ClusterStatus) -> bool {

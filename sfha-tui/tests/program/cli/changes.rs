@@ -87,6 +87,7 @@ fn on_a_terminal_a_failover_shows_what_moves_and_asks() {
             Some("simulate") => {
                 result(request, json!({"schema": 1, "node": "node1", "start": standing, "steps": [step]}))
             }
+            Some("status") => result(request, fixture("healthy")),
             _ => result(request, json!({"schema": 1, "moved": ["web"], "to": "node2", "elapsed_ms": 4})),
         }
     });

@@ -4,7 +4,7 @@ use sfha_proto::readiness::Obstacle;
 use sfha_proto::status::{HealthStatus, ServiceState};
 
 use super::*;
-use crate::jobs::copies::STATUS_DELAY;
+use crate::jobs::watch::STATUS_DELAY;
 use crate::model::assess;
 use crate::text::words;
 
