@@ -65,7 +65,7 @@ test-all: setup ## these, DRBD, upgrades from the releases and fuzzing; a second
 
 .PHONY: test-drbd
 test-drbd: setup deb ## the recipes with DRBD, in the guest
-	@$(WITH_RELEASE) cargo nextest run --ignore-default-filter --no-capture --test guest -E 'test(recipes_with_drbd)'
+	@$(WITH_RELEASE) cargo nextest run --run-ignored all --ignore-default-filter --no-capture --test guest -E 'test(recipes_with_drbd)'
 
 .PHONY: check
 check: ## format, lints, documentation, licences, dependencies
@@ -122,7 +122,7 @@ fuzz: ## every parser under libFuzzer: make fuzz SECONDS=3600
 chaos: setup ## random faults in the lab: make chaos SECONDS=3600 [SEED=1 NODES=5]
 	@./assets/dev/deb.sh lab
 	@$(WITH_DEB) SFHA_CHAOS_SECONDS=$(SECONDS) $(if $(SEED),SFHA_CHAOS_SEED=$(SEED)) $(if $(NODES),SFHA_CHAOS_NODES=$(NODES)) \
-		cargo nextest run --profile soak --no-capture --test chaos
+		cargo nextest run --run-ignored all --profile soak --no-capture --test chaos
 
 .PHONY: upgrade-from
 upgrade-from: ## a cluster that serves, upgraded from an older revision: make upgrade-from REV=HEAD~100
@@ -134,42 +134,42 @@ upgrade-from: ## a cluster that serves, upgraded from an older revision: make up
 soak-fencing: setup ## fencing in the lab, twenty rounds, fifty of two nodes, fifty of a broken line, and twenty of a dead host
 	@./assets/dev/deb.sh lab
 	@$(WITH_DEB) SFHA_FENCE_ROUNDS=20 SFHA_DUEL_ROUNDS=50 SFHA_BREAK_ROUNDS=50 SFHA_DEAD_HOST_ROUNDS=20 \
-		cargo nextest run --profile soak --no-capture --test e2e --test guest -E 'test(fencing::) or test(dead_host) or test(home::no_break)'
+		cargo nextest run --run-ignored all --profile soak --no-capture --test e2e --test guest -E 'test(fencing::) or test(dead_host) or test(home::no_break)'
 
 .PHONY: soak-services
 soak-services: ## a service on a node that is cut off, hangs and is busy: make soak-services ROUNDS=100
 	@$(SETUP) build lab
 	@./assets/dev/deb.sh lab
 	@$(WITH_DEB) SFHA_ISOLATION_ROUNDS=$(ROUNDS) \
-		cargo nextest run --profile soak --no-capture --test e2e -E 'test(guard::a_service_on_a_node_that_is_cut_off)'
+		cargo nextest run --run-ignored all --profile soak --no-capture --test e2e -E 'test(guard::a_service_on_a_node_that_is_cut_off)'
 
 .PHONY: soak-postgresql
 soak-postgresql: ## PostgreSQL loses no write, whatever fails: make soak-postgresql ROUNDS=100 [MB=1024]
 	@$(SETUP) build lab
 	@./assets/dev/deb.sh lab
 	@$(WITH_DEB) SFHA_DATABASE_ROUNDS=$(ROUNDS) $(if $(MB),SFHA_DATABASE_MB=$(MB)) \
-		cargo nextest run --profile soak --no-capture --test e2e -E 'test(postgresql::rounds::no_failure)'
+		cargo nextest run --run-ignored all --profile soak --no-capture --test e2e -E 'test(postgresql::rounds::no_failure)'
 
 .PHONY: soak-volumes
 soak-volumes: ## WordPress, MediaWiki and a unit with replicated folders, whatever fails: make soak-volumes ROUNDS=100
 	@$(SETUP) build lab
 	@./assets/dev/deb.sh lab
 	@$(WITH_DEB) SFHA_VOLUME_ROUNDS=$(ROUNDS) \
-		cargo nextest run --profile soak --no-capture --test e2e -E 'test(/^applications::.*every_fault/)'
+		cargo nextest run --run-ignored all --profile soak --no-capture --test e2e -E 'test(/^applications::.*every_fault/)'
 
 .PHONY: soak-degraded
 soak-degraded: ## broken paths and bad disks that last a minute each: make soak-degraded SECONDS=60
 	@$(SETUP) build lab
 	@./assets/dev/deb.sh lab
 	@$(WITH_DEB) SFHA_FAULT_SECONDS=$(SECONDS) \
-		cargo nextest run --profile soak --success-output final --test e2e -E 'test(half_broken::)'
+		cargo nextest run --run-ignored all --profile soak --success-output final --test e2e -E 'test(half_broken::)'
 
 .PHONY: soak-providers
 soak-providers: ## a public address at three sites, through fifty failures
 	@$(SETUP) build lab
 	@./assets/dev/deb.sh lab
 	@$(WITH_DEB) SFHA_PROVIDER_ROUNDS=50 \
-		cargo nextest run --profile soak --no-capture --test e2e -E 'test(carriers::a_public_address)'
+		cargo nextest run --run-ignored all --profile soak --no-capture --test e2e -E 'test(carriers::a_public_address)'
 
 .PHONY: soak
 soak: ## the simulation with many more faults: make soak SEEDS=1000000 [FROM=500000]

@@ -9,7 +9,7 @@ refuse() {
 	die "this machine cannot boot the lab: $1.
 The lab needs root on a Debian server or virtual machine. These commands need no lab:
   make test-unit                      the unit tests
-  cargo run --bin sfha -- --demo      the console, on a simulated cluster"
+  cargo run -- --demo                 the console, on a simulated cluster"
 }
 
 [ "$(id -u)" = 0 ] || refuse "you are not root"

@@ -9,6 +9,7 @@ fn number(name: &str, otherwise: u64) -> u64 {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn random_faults_break_nothing_and_are_survived() {
     let options = Options {
         seed: number("SFHA_CHAOS_SEED", 1),
@@ -21,6 +22,7 @@ fn random_faults_break_nothing_and_are_survived() {
 
 /// This test takes a quarter of `SFHA_CHAOS_SECONDS`.
 #[test]
+#[ignore = "needs the lab"]
 fn random_faults_of_a_home_are_survived() {
     let time = Duration::from_secs(number("SFHA_CHAOS_SECONDS", 60)) / 4;
     let summary = homes::run(number("SFHA_CHAOS_SEED", 1), time).unwrap_or_else(|error| panic!("{error:#}"));
@@ -34,6 +36,7 @@ fn step(at: u64, lasts: u64, fault: Fault) -> Step {
 
 /// The rounds are spelled out, because the round that a seed produces changes with every new kind of fault.
 #[test]
+#[ignore = "needs the lab"]
 fn rounds_that_failed_once_pass() {
     // A node is isolated briefly and returns before its Corosync has notified the group. The others must not wait for a
     // round that it never starts.

@@ -33,21 +33,25 @@ const TIMEOUT_PER_ROUND: Duration = Duration::from_secs(5 * 60);
 const PANIC_LINES: usize = 15;
 
 #[test]
+#[ignore = "needs the lab"]
 fn kernel_wireguard_carries_the_cluster_and_works_with_userspace() {
     pass_inside("inside::a_cluster_of_both_backends");
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn kernel_wireguard_fails_no_send_to_the_mesh() {
     pass_inside("inside::addresses_that_lead_nowhere");
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn neighbours_use_their_lan_with_kernel_wireguard() {
     pass_inside("inside::a_home_with_forwarded_ports");
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn the_watchdog_ends_a_machine_whose_daemon_hangs() {
     let (guest, program) = made();
     let (mut hangs, mut resets) = (false, false);
@@ -64,6 +68,7 @@ fn the_watchdog_ends_a_machine_whose_daemon_hangs() {
 
 /// Twenty times in `make soak-fencing`.
 #[test]
+#[ignore = "needs the lab"]
 fn the_watchdog_frees_what_a_dead_host_held() {
     let (guest, program) = made();
     let rounds = dead_host::rounds();
@@ -74,11 +79,13 @@ fn the_watchdog_frees_what_a_dead_host_held() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn replicated_folders_survive_faults_on_debians_kernel() {
     pass_inside("inside::faults_of_a_volume");
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn replicated_folders_survive_faults_on_linux_6_12() {
     let (guest, program) = made();
     let guest = guest.with_kernel("6.12").unwrap();
@@ -86,16 +93,19 @@ fn replicated_folders_survive_faults_on_linux_6_12() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn snapshots_lose_nothing_silently_on_debians_kernel() {
     pass_inside("inside::traps_of_btrfs");
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn streams_and_layouts_work_on_linux_6_1() {
     pass_storage_tests("6.1");
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn streams_and_layouts_work_on_linux_6_12() {
     pass_storage_tests("6.12");
 }
@@ -115,18 +125,21 @@ fn pass_storage_tests(series: &str) {
 
 /// Only in `make test-drbd`.
 #[test]
+#[ignore = "needs the lab"]
 fn the_recipes_with_drbd_promote_no_stale_disk() {
     pass_inside("inside::a_broken_link_of_drbd");
 }
 
 /// Only in `make test-drbd`.
 #[test]
+#[ignore = "needs the lab"]
 fn the_recipes_with_drbd_keep_the_rows_of_postgresql() {
     pass_inside("inside::postgresql_on_drbd");
 }
 
 /// Only in `make test-drbd`.
 #[test]
+#[ignore = "needs the lab"]
 fn the_recipes_with_drbd_keep_the_open_file_of_an_nfs_client() {
     pass_inside("inside::nfs_on_drbd");
 }

@@ -44,6 +44,7 @@ fn carrier(node: &Node) -> bool {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_node_is_a_debian_system_whose_disk_survives_a_power_cut() {
     let lab = lab("power", 2);
     let node = lab.node(0);
@@ -86,6 +87,7 @@ fn a_node_is_a_debian_system_whose_disk_survives_a_power_cut() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn cables_and_partitions_separate_only_the_intended_nodes() {
     let lab = lab("cables", 3);
     let [one, two, three] = [lab.node(0), lab.node(1), lab.node(2)];
@@ -137,6 +139,7 @@ fn cables_and_partitions_separate_only_the_intended_nodes() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_line_is_shared_by_a_site_and_changes_while_it_runs() {
     let delay = Duration::from_millis(100);
     let lab = Lab::up(&LabOptions::unique("line").site(&[0, 1], Line::round_trip(delay))).unwrap();
@@ -167,6 +170,7 @@ fn a_line_is_shared_by_a_site_and_changes_while_it_runs() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_paused_node_freezes_and_resumes() {
     let lab = lab("pause", 1);
     let node = lab.node(0);
@@ -195,6 +199,7 @@ fn announce(node: &Node) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn the_instruments_see_a_gap_who_answers_and_two_holders() {
     let lab = lab("instruments", 2);
     let [one, two] = [lab.node(0), lab.node(1)];
@@ -240,6 +245,7 @@ fn the_instruments_see_a_gap_who_answers_and_two_holders() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_address_that_does_not_move_is_never_interrupted() {
     let lab = lab("steady", 1);
     lab.node(0).exec_ok(&["ip", "addr", "add", "fd77::100/128", "dev", "eth0", "nodad"]).unwrap();
@@ -272,6 +278,7 @@ fn outside_ports(lab: &Lab, node: usize) -> [u16; 2] {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_node_behind_a_router_reaches_others_and_is_not_reached() {
     let options = LabOptions::unique("nat").nodes(3).behind_nat(0, Nat::Cone).behind_nat(1, Nat::Symmetric);
     let lab = Lab::up(&options).unwrap();
@@ -311,6 +318,7 @@ fn build_package(folder: &Path) -> PathBuf {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_package_is_installed_on_every_node_and_nothing_of_the_host_is_enabled() {
     let folder = tempfile::tempdir().unwrap();
     let options = LabOptions::unique("package").nodes(2).package(build_package(folder.path()));
@@ -360,6 +368,7 @@ logging {
 ";
 
 #[test]
+#[ignore = "needs the lab"]
 fn debians_corosync_forms_a_ring_and_notices_a_cut() {
     let lab = lab("ring", 2);
     for node in lab.nodes() {
@@ -378,6 +387,7 @@ fn debians_corosync_forms_a_ring_and_notices_a_cut() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_lab_whose_process_was_killed_is_removed_by_the_next_one() {
     let name = format!("orphan-{}", std::process::id());
     let mut holder = Command::new(env!("CARGO_BIN_EXE_sfha-lab"))
@@ -408,6 +418,7 @@ fn a_lab_whose_process_was_killed_is_removed_by_the_next_one() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_volatile_disk_loses_unsynced_writes_and_can_be_filled() {
     let lab = Lab::up(&LabOptions::unique("volatile").nodes(2).with_volatile_disks()).unwrap();
     let (node, name) = (lab.node(0), lab.name().to_owned());
@@ -444,6 +455,7 @@ fn a_volatile_disk_loses_unsynced_writes_and_can_be_filled() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_machine_that_cannot_boot_the_lab_is_refused_before_the_build() {
     let setup = |before: &str| {
         let script = format!("{before} assets/dev/setup.sh demo");

@@ -76,6 +76,7 @@ impl Probe {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn two_nodes_are_connected_and_wg_shows_the_same_status() {
     let (_switch, nodes) = nodes(2);
     connect(&nodes);
@@ -105,6 +106,7 @@ fn two_nodes_are_connected_and_wg_shows_the_same_status() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn repeated_configuration_changes_nothing() {
     let (_switch, nodes) = nodes(2);
     connect(&nodes);
@@ -122,6 +124,7 @@ fn repeated_configuration_changes_nothing() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn changing_a_peer_keeps_its_session_and_counters() {
     let (_switch, nodes) = nodes(2);
     connect(&nodes);
@@ -146,6 +149,7 @@ fn changing_a_peer_keeps_its_session_and_counters() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_vip_of_the_mesh_moves_between_peers() {
     let (_switch, nodes) = nodes(3);
     connect(&nodes);
@@ -185,6 +189,7 @@ fn a_vip_of_the_mesh_moves_between_peers() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_key_is_rotated_repeatedly_under_traffic() {
     let (_switch, mut nodes) = nodes(2);
     connect(&nodes);
@@ -219,6 +224,7 @@ fn a_key_is_rotated_repeatedly_under_traffic() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn the_handshake_with_a_new_key_is_retried_quickly() {
     let (_switch, nodes) = nodes(2);
     connect(&nodes);
@@ -246,6 +252,7 @@ fn the_handshake_with_a_new_key_is_retried_quickly() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_key_changed_before_there_are_peers_works() {
     let (_switch, mut nodes) = nodes(2);
     let new = PrivateKey::generate().unwrap();
@@ -260,6 +267,7 @@ fn a_key_changed_before_there_are_peers_works() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn the_time_of_a_handshake_is_kept_after_the_session_has_ended() {
     let (_switch, mut nodes) = nodes(2);
     connect(&nodes);
@@ -272,6 +280,7 @@ fn the_time_of_a_handshake_is_kept_after_the_session_has_ended() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn the_device_still_receives_after_many_key_changes() {
     let (_switch, nodes) = nodes(2);
     for _ in 0..30 {
@@ -283,6 +292,7 @@ fn the_device_still_receives_after_many_key_changes() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_port_in_use_is_an_error_and_changes_nothing() {
     let (_switch, nodes) = nodes(2);
     connect(&nodes);
@@ -301,6 +311,7 @@ fn a_port_in_use_is_an_error_and_changes_nothing() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn the_new_address_of_a_peer_is_kept() {
     let (_switch, nodes) = nodes(2);
     connect(&nodes);
@@ -318,6 +329,7 @@ fn the_new_address_of_a_peer_is_kept() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_killed_device_is_reported_as_gone_and_can_be_created_again() {
     let (_switch, mut nodes) = nodes(2);
     connect(&nodes);
@@ -355,6 +367,7 @@ fn a_killed_device_is_reported_as_gone_and_can_be_created_again() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_device_can_be_removed_twice() {
     let (_switch, mut nodes) = nodes(1);
     let device = nodes[0].device.clone();
@@ -369,6 +382,7 @@ fn a_device_can_be_removed_twice() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_interface_that_was_down_works_again() {
     let (_switch, nodes) = nodes(2);
     connect(&nodes);
@@ -383,6 +397,7 @@ fn an_interface_that_was_down_works_again() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn faulty_clients_do_not_affect_the_traffic() {
     let (_switch, nodes) = nodes(2);
     connect(&nodes);

@@ -8,6 +8,7 @@ use sfha_tests::cluster::MAX_WAIT;
 use crate::common::Watched;
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_cluster_without_power_comes_back_in_any_order_and_a_node_that_was_away_catches_up() {
     let watched = Watched::new("absence", 3);
     let cluster = &watched.cluster;

@@ -243,6 +243,7 @@ impl Scene {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn no_container_starts_without_its_data() {
     let cluster =
         Cluster::formed_in(lab_of(Debian::Bookworm, "absent").nodes(3).with_volatile_disks()).unwrap();

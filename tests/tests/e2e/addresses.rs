@@ -43,6 +43,7 @@ fn rest(node: &Node) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn addresses_of_both_families_and_on_stacked_interfaces_move_together_and_are_restored() {
     let cluster = Cluster::formed("addresses", 3).unwrap();
     for node in cluster.lab().nodes() {
@@ -100,6 +101,7 @@ fn addresses_of_both_families_and_on_stacked_interfaces_move_together_and_are_re
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_link_local_address_is_served_on_each_of_its_links() {
     let cluster = Cluster::formed("link-local", 3).unwrap();
     cluster.lab().add_second_network().unwrap();

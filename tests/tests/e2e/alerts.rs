@@ -19,6 +19,7 @@ fn time_away() -> Duration {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn each_node_reaches_each_kind_of_target_and_no_url_is_shown() {
     let cluster = &Cluster::formed("targets", 3).unwrap();
     let inbox = Inbox::open(cluster.lab()).unwrap();
@@ -81,6 +82,7 @@ fn each_node_reaches_each_kind_of_target_and_no_url_is_shown() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_message_outlasts_its_receiver_its_writer_and_a_restart() {
     let cluster = &Cluster::fresh(LabOptions::unique("outbox")).unwrap();
     let inbox = Inbox::open(cluster.lab()).unwrap();
@@ -133,6 +135,7 @@ END
 systemd-run --unit mail exim4 -bdf";
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_slow_mail_server_and_a_slow_webhook_get_a_message_once() {
     let cluster = &Cluster::formed("slow", 3).unwrap();
     let inbox = Inbox::open(cluster.lab()).unwrap();
@@ -160,6 +163,7 @@ fn a_slow_mail_server_and_a_slow_webhook_get_a_message_once() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_message_waits_for_the_line() {
     let cluster = &Cluster::formed("offline", 3).unwrap();
     let inbox = Inbox::open(cluster.lab()).unwrap();

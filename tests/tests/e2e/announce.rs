@@ -48,6 +48,7 @@ fn wait_entry_corrected(watched: &Watched, holder: usize) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn addresses_are_announced_on_request_on_link_up_and_after_a_healed_split() {
     let watched = Watched::new("announce", 3);
     let cluster = &watched.cluster;

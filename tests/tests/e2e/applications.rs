@@ -34,27 +34,32 @@ fn soak(application: Application) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_move_loses_no_upload_and_what_a_failure_loses_is_kept() {
     let faults = [Fault::PlannedMove, Fault::PowerCut, Fault::CutOff, Fault::Reboot, Fault::ColdStart];
     play(&replicated(Application::Plain), &faults, 0).unwrap();
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn wordpress_survives_every_fault() {
     soak(Application::WordPress);
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn mediawiki_survives_every_fault() {
     soak(Application::MediaWiki);
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_plain_unit_survives_every_fault() {
     soak(Application::Plain);
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn snapshots_lose_nothing_silently() {
     traps::check(&replicated(Application::Plain)).unwrap();
 }
@@ -93,11 +98,13 @@ fn leave_a_stalled_disk(application: Application, to: &str) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_unit_leaves_a_stalled_disk_and_returns_later() {
     leave_a_stalled_disk(Application::Plain, "node2");
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_project_leaves_a_stalled_disk_and_returns_later() {
     leave_a_stalled_disk(Application::MediaWiki, "node3");
 }

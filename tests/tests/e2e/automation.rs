@@ -58,6 +58,7 @@ fn error(output: &Output) -> (i32, Value) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn the_same_commands_on_every_machine_form_and_configure_one_cluster() {
     let cluster = with_secret("boot", 4);
     let own = "cluster: {name: prod}\nnode: {name: node2}\nlogging: {level: info} # mine\n";
@@ -101,6 +102,7 @@ fn the_same_commands_on_every_machine_form_and_configure_one_cluster() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn no_cluster_is_created_unless_all_hosts_answer_that_they_have_none() {
     let cluster = with_secret("boot-refused", 3);
     let has_cluster = |node: usize| cluster.node(node).read_file("/var/lib/sfha/state.json").is_ok();
@@ -137,6 +139,7 @@ fn no_cluster_is_created_unless_all_hosts_answer_that_they_have_none() {
 
 /// `SFHA_BOOTSTRAP_NODES=16` needs more than two cores.
 #[test]
+#[ignore = "needs the lab"]
 fn many_hosts_join_at_the_same_time() {
     let nodes = std::env::var("SFHA_BOOTSTRAP_NODES").map_or(5, |count| count.parse().unwrap());
     let cluster = with_secret("boot-many", nodes);
@@ -153,6 +156,7 @@ const REPOSITORY: &str =
     rm -f /etc/apt/sources.list.d/*; echo 'deb [trusted=yes] file:/srv/apt ./' >/etc/apt/sources.list";
 
 #[test]
+#[ignore = "needs the lab"]
 fn ansible_sets_up_bare_machines_once_and_upgrades_them_in_turn() {
     let cluster = Cluster::on(Lab::up(&LabOptions::unique("ansible").nodes(3)).unwrap());
     // apt takes seconds to read them.
@@ -243,6 +247,7 @@ fn ansible_sets_up_bare_machines_once_and_upgrades_them_in_turn() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn cloud_init_sets_up_machines_that_boot_together() {
     let cluster = Cluster::fresh(LabOptions::unique("cloud").nodes(3)).unwrap();
     let secret = cluster.node(0).sh("sfha secret new").unwrap();
@@ -266,6 +271,7 @@ fn cloud_init_sets_up_machines_that_boot_together() {
 
 /// On Debian, with its `rpm`: no Red Hat system boots here.
 #[test]
+#[ignore = "needs the lab"]
 fn the_rpm_installs_upgrades_and_goes() {
     let cluster = Cluster::on(Lab::up(&LabOptions::unique("rpm").nodes(1)).unwrap());
     let node = cluster.node(0);

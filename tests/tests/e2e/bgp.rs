@@ -44,11 +44,13 @@ fn the_route_follows_the_vip(heading: &str) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn bird_announces_a_vip_where_it_is() {
     the_route_follows_the_vip("BIRD");
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn frr_announces_a_vip_where_it_is() {
     the_route_follows_the_vip("FRR");
 }

@@ -11,6 +11,7 @@ use sfha_tests::lab::{wait_for, wait_until};
 use crate::common::{WEB, configure, stays};
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_vip_leaves_a_node_without_link_or_gateway_unless_all_nodes_lose_them() {
     let cluster = Cluster::formed("cable", 3).unwrap();
     let lab = cluster.lab();

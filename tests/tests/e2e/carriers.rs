@@ -167,6 +167,7 @@ fn one_failure_is_one_move_at_each_provider(cluster: &Cluster, cloud: &StandIn) 
 
 /// Fifty rounds in `make soak-providers`.
 #[test]
+#[ignore = "needs the lab"]
 fn a_public_address_ends_on_the_side_with_quorum() {
     let (cluster, provider, servers) = set_up_by_the_page();
     let (cluster, all) = (&cluster, cluster.all());
@@ -216,6 +217,7 @@ fn a_public_address_ends_on_the_side_with_quorum() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn each_provider_is_set_up_by_one_command_that_names_what_is_wrong() {
     let cluster = internet::sites("providers");
     cluster.form().unwrap();
@@ -290,6 +292,7 @@ const MOVE_IP: &str =
     "#!/bin/sh\ncd /var/lib/sfha; touch $2\n[ $1 = holder ] && exec cat $2\n[ $3 != node1 ] && echo $3 >$2\n";
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_dns_record_and_a_program_follow_the_holder() {
     let cluster = internet::sites("dns");
     cluster.form().unwrap();

@@ -79,6 +79,7 @@ fn health(cluster: &Cluster, node: usize, name: &str) -> Option<HealthStatus> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn checks_of_every_kind_test_real_servers_and_report_the_cause() {
     let cluster = Cluster::formed("checks", 2).unwrap();
     let servers = Servers::start(&cluster);
@@ -192,6 +193,7 @@ impl Servers {
 
 /// The units stand for a web server and a database on each node.
 #[test]
+#[ignore = "needs the lab"]
 fn a_failing_check_of_a_vip_moves_this_vip_alone_or_takes_it_from_all_nodes() {
     let cluster = Cluster::formed("vipchecks", 2).unwrap();
     let start = |node: usize, unit: &str| {
@@ -276,6 +278,7 @@ fn moves(watched: &Watched) -> Vec<u128> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_hundred_targets_that_hang_keep_no_decision_waiting() {
     let watched = Watched::new("hanging", 3);
     let cluster = &watched.cluster;

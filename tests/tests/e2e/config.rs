@@ -97,6 +97,7 @@ fn names(reloaded: &Reloaded) -> Vec<&str> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn what_is_edited_on_one_node_is_on_all_and_no_edit_is_lost() {
     let cluster = Cluster::formed("config", 3).unwrap();
 

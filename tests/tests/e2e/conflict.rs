@@ -27,6 +27,7 @@ fn client(cluster: &Cluster, verb: &str, address: &str, prefix: &str) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_address_in_use_is_not_activated_and_a_later_conflict_is_reported() {
     let cluster = Cluster::formed("conflict", 2).unwrap();
     for (name, address, prefix) in TAKEN {
@@ -71,6 +72,7 @@ fn an_address_in_use_is_not_activated_and_a_later_conflict_is_reported() {
 /// A packet sent from the second card has the VIP as its source, and the first card receives the ARP request for its
 /// destination.
 #[test]
+#[ignore = "needs the lab"]
 fn of_two_cards_in_one_network_one_has_the_address_and_the_other_claims_nothing() {
     let cluster = Cluster::formed("cards", 2).unwrap();
     for node in cluster.all() {

@@ -95,6 +95,7 @@ impl Console {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_operator_adds_an_address_moves_it_and_takes_a_node_out_of_service() {
     let cluster = Cluster::formed("console", 3).unwrap();
     let mut console = Console::open(&cluster, 0);
@@ -175,6 +176,7 @@ fn an_operator_adds_an_address_moves_it_and_takes_a_node_out_of_service() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_cluster_is_founded_and_joined_from_the_console_alone() {
     let cluster = Cluster::fresh(LabOptions::unique("console-init").nodes(2)).unwrap();
     let mut first = Console::open(&cluster, 0);

@@ -115,11 +115,13 @@ fn print_gap(cluster: &Cluster, fault: &str, since: u128, next: usize) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_compose_project_never_writes_on_two_nodes() {
     check_compose(Debian::Bookworm);
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_compose_project_on_debian_13() {
     check_compose(Debian::Trixie);
 }
@@ -235,11 +237,13 @@ fn survives_its_client(cluster: &Cluster, engine: &str) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_docker_container_runs_on_one_node() {
     check_docker(Debian::Bookworm);
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_docker_container_on_debian_13() {
     check_docker(Debian::Trixie);
 }
@@ -278,11 +282,13 @@ fn check_docker(debian: Debian) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_podman_container_is_covered_by_the_guard_and_starts_after_a_power_cut() {
     check_podman(Debian::Bookworm);
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_podman_container_on_debian_13() {
     check_podman(Debian::Trixie);
 }

@@ -35,6 +35,7 @@ fn runs_on(cluster: &Cluster, name: &str, node: usize) -> bool {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_service_that_dies_again_and_again_moves_though_systemd_restarts_it() {
     let cluster = Cluster::formed("crash-loop", 3).unwrap();
     for node in cluster.lab().nodes() {

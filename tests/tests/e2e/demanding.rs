@@ -133,6 +133,7 @@ impl Scene {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn mongodb_gitea_prometheus_and_postgresql_lose_at_most_three_seconds() {
     let scene = &Scene::new();
     thread::scope(|scope| {

@@ -14,6 +14,7 @@ const WIPE_NODE: &str = "systemctl disable --quiet --now sfha; systemctl stop co
     rm -rf /etc/sfha /var/lib/sfha /run/sfha/* /etc/corosync/corosync.conf /etc/corosync/authkey /var/lib/corosync/*";
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_cluster_that_lost_every_node_comes_back_from_the_backup_of_one() {
     let cluster = Cluster::formed("disaster", 3).unwrap();
     cluster.vip_add(0, "web", VIP).unwrap();
@@ -60,6 +61,7 @@ fn a_cluster_that_lost_every_node_comes_back_from_the_backup_of_one() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn the_last_surviving_node_continues_alone_and_readmits_the_others() {
     let cluster = Cluster::formed("survivor", 3).unwrap();
     cluster.vip_add(0, "web", VIP).unwrap();
@@ -194,6 +196,7 @@ services:
 ";
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_report_has_no_password_wherever_it_was_written() {
     let cluster = Cluster::formed("report", 1).unwrap();
     let node = cluster.node(0);

@@ -394,6 +394,7 @@ impl Stage {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn every_command_of_the_pages_does_what_it_says() {
     let cluster = Cluster::fresh(LabOptions::unique("pages")).unwrap();
     for node in cluster.lab().nodes() {
@@ -411,6 +412,7 @@ fn every_command_of_the_pages_does_what_it_says() {
 
 /// Follows the page, except for the packages, which are installed, and SSH, which is not.
 #[test]
+#[ignore = "needs the lab"]
 fn two_servers_set_up_by_their_page_survive_a_power_cut() {
     let page = blocks(&root().join("docs/fr/deux-serveurs.md"));
     let [_, _, init, join, _, by_hand, address] = page.as_slice() else { panic!("{page:#?}") };

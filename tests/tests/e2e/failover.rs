@@ -17,6 +17,7 @@ const MOVE_LIMIT: Duration = Duration::from_millis(500);
 const LIFETIME_LIMIT: Duration = Duration::from_millis(1750);
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_address_survives_the_power_cut_of_its_holder_and_a_clean_stop() {
     let watched = Watched::new("cut", 3);
     let cluster = &watched.cluster;
@@ -91,6 +92,7 @@ const NO_RESTART: &str = "[Service]\nRestart=no\n";
 const ONLY_THE_LIFETIME: &str = "[Service]\nRestart=no\nExecStopPost=\n";
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_daemon_that_dies_or_hangs_leaves_no_address_behind() {
     let watched = Watched::new("kill", 3);
     let cluster = &watched.cluster;
@@ -154,6 +156,7 @@ fn a_daemon_that_dies_or_hangs_leaves_no_address_behind() {
 /// With this profile Corosync detects the loss after 0.4 s, and the node's kernel answers for the address for up to
 /// 1.25 s.
 #[test]
+#[ignore = "needs the lab"]
 fn a_frozen_holder_keeps_its_address_until_its_kernel_stops_answering() {
     let cluster = Cluster::fresh(LabOptions::unique("still").nodes(3)).unwrap();
     cluster.form_as(MESH_IP, &["--profile", "fast"]).unwrap();
@@ -172,6 +175,7 @@ fn a_frozen_holder_keeps_its_address_until_its_kernel_stops_answering() {
 /// The other nodes cannot probe the holder, so only the filter keeps it from answering clients. Before Linux 6.6,
 /// `test.sh` skips this test.
 #[test]
+#[ignore = "needs the lab"]
 fn a_frozen_holder_that_is_cut_off_stops_answering_before_another_takes_over() {
     let cluster = Cluster::fresh(LabOptions::unique("silent").nodes(3)).unwrap();
     cluster.form_as(MESH_IP, &["--profile", "fast"]).unwrap();

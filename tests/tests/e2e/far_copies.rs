@@ -20,6 +20,7 @@ fn installed(options: LabOptions) -> Cluster {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_async_copy_holds_up_no_commit_and_is_promoted_only_on_request() {
     let cluster = installed(LabOptions::unique("async"));
     let (near, far) = (cluster.node(0), cluster.node(2));
@@ -88,6 +89,7 @@ fn import(node: &Node, table: &str, megabytes: usize) -> anyhow::Result<()> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_import_behind_a_narrow_line_moves_nothing() {
     let cluster = installed(LabOptions::unique("import").site(&[0], narrow_line()));
     on_all(&cluster, default_to_cubic);
@@ -108,6 +110,7 @@ fn an_import_behind_a_narrow_line_moves_nothing() {
 
 /// TCP keeps the window of the wide line, and that window fills the queue of the narrow one.
 #[test]
+#[ignore = "needs the lab"]
 fn a_line_that_narrows_moves_nothing_with_wan_and_loses_no_write_with_lan() {
     let wide = Line::round_trip(Duration::from_millis(20));
     let cluster = installed(LabOptions::unique("narrows").site(&[0], wide));

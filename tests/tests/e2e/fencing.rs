@@ -193,6 +193,7 @@ pub fn quick() -> Value {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_holder_that_is_cut_off_is_switched_off_before_others_take_over_and_comes_back_clean() {
     let watched = Watched::new("fence", 3);
     let cluster = &watched.cluster;
@@ -305,6 +306,7 @@ fn keeps_its_secret(cluster: &Cluster, arguments: ArgumentSpy) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_node_without_power_is_fenced_at_once_and_one_that_only_restarts_something_is_not() {
     let watched = Watched::new("at-once", 3);
     let cluster = &watched.cluster;
@@ -336,6 +338,7 @@ fn a_node_without_power_is_fenced_at_once_and_one_that_only_restarts_something_i
 /// A break of the other nodes' line cuts them off from both the holder and its slow fencing device.
 /// `make soak-fencing` runs fifty breaks. The test prints each outage, and that of a real fencing for comparison.
 #[test]
+#[ignore = "needs the lab"]
 fn a_node_that_returns_with_the_line_to_its_device_stays_on() {
     let watched = Watched::new("own-line", 3);
     let (cluster, lab) = (&watched.cluster, watched.cluster.lab());
@@ -382,6 +385,7 @@ fn a_node_that_returns_with_the_line_to_its_device_stays_on() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn if_fencing_fails_nothing_moves_until_an_operator_confirms() {
     let watched = Watched::new("nofence", 3);
     let cluster = &watched.cluster;
@@ -434,6 +438,7 @@ fn if_fencing_fails_nothing_moves_until_an_operator_confirms() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn of_two_nodes_without_a_cable_between_them_exactly_one_survives() {
     let watched = Watched::new("duel", 2);
     let cluster = &watched.cluster;

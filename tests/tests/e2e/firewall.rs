@@ -48,6 +48,7 @@ fn follow_the_advice_for_nftables(cluster: &Cluster) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn nodes_behind_ufw_firewalld_and_nftables_form_a_cluster_and_open_nothing_else() {
     let cluster = Cluster::fresh(LabOptions::unique("firewall")).unwrap();
     thread::scope(|scope| {
@@ -110,6 +111,7 @@ fn nodes_behind_ufw_firewalld_and_nftables_form_a_cluster_and_open_nothing_else(
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn the_lan_reaches_no_mesh_address_unless_a_node_allows_it_and_a_silent_port_is_found() {
     let cluster = Cluster::formed("isolated", 2).unwrap();
     let (client, node) = (cluster.lab().client(), cluster.node(1));
@@ -154,6 +156,7 @@ fn refused_for(cluster: &Cluster, command: &str, nodes: &str) -> String {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn postgresql_behind_ufw_does_not_restart_until_its_port_is_open() {
     let cluster = Cluster::fresh(LabOptions::unique("ufw-db").with_volatile_disks()).unwrap();
     on_all(&cluster, |node| {
@@ -181,6 +184,7 @@ fn postgresql_behind_ufw_does_not_restart_until_its_port_is_open() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn without_a_mesh_each_firewall_opens_the_port_of_redis_to_the_nodes_only() {
     let cluster = Cluster::fresh(LabOptions::unique("lan-db").with_volatile_disks()).unwrap();
     on_all(&cluster, |node| {

@@ -18,6 +18,7 @@ const PROBES: &str = r#"
     }"#;
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_user_of_a_member_cannot_change_the_path_between_two_nodes() {
     let cluster = Cluster::formed("forged", 3).unwrap();
     cluster.wait_path(0, 1, "direct", MAX_WAIT).unwrap();

@@ -17,6 +17,7 @@ use crate::secrets::{self, ArgumentSpy};
 const JOIN_LIMIT: Duration = Duration::from_secs(5);
 
 #[test]
+#[ignore = "needs the lab"]
 fn three_nodes_become_a_cluster_with_one_command_each() {
     let cluster = Cluster::fresh(LabOptions::unique("forming").nodes(3).with_volatile_disks()).unwrap();
     nothing_runs_before_it_is_asked_for(&cluster);

@@ -106,6 +106,7 @@ pub fn ran_on(cluster: &Cluster) -> Vec<usize> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_service_runs_elsewhere_after_a_power_cut_and_never_twice() {
     let cluster = formed("guard-power");
     let first = active_on(&cluster, &cluster.all());
@@ -153,6 +154,7 @@ fn cut_off(cluster: &Cluster, holder: usize, hangs: Hangs) -> usize {
 
 /// A hundred times in `make soak-services`.
 #[test]
+#[ignore = "needs the lab"]
 fn a_service_on_a_node_that_is_cut_off_ends_before_it_runs_elsewhere() {
     let cluster = formed("guard-cable");
     let mut holders = vec![active_on(&cluster, &cluster.all())];
@@ -171,6 +173,7 @@ fn a_service_on_a_node_that_is_cut_off_ends_before_it_runs_elsewhere() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_daemon_that_dies_or_is_upgraded_does_not_have_its_services_killed() {
     let cluster = Cluster::formed("guard-release", 2).unwrap();
     let (unit, note) = ("lab-slow-stop.service", "/root/stopped");
@@ -205,6 +208,7 @@ fn a_daemon_that_dies_or_is_upgraded_does_not_have_its_services_killed() {
 
 /// Its `postgresql.service` does nothing; the server runs in another unit.
 #[test]
+#[ignore = "needs the lab"]
 fn the_server_of_debians_postgresql_ends_with_its_lease() {
     let cluster = Cluster::formed("guard-postgresql", 3).unwrap();
     for node in cluster.lab().nodes() {
@@ -231,6 +235,7 @@ fn the_server_of_debians_postgresql_ends_with_its_lease() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_service_that_the_guard_cannot_end_is_named_with_the_reason() {
     let cluster = Cluster::formed("guard-gap", 2).unwrap();
     let file = "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/touch /root/done\n";

@@ -142,6 +142,7 @@ END
 "#;
 
 #[test]
+#[ignore = "needs the lab"]
 fn what_the_owner_does_to_a_container_is_no_failure_on_debian_13() {
     let mut home = Home::new("habits", SITE);
     home.run("sfha status --wait 2m");
@@ -284,6 +285,7 @@ END
 "#;
 
 #[test]
+#[ignore = "needs the lab"]
 fn files_never_meet_an_older_image_and_go_back_with_theirs_on_debian_13() {
     let mut home = Home::new("versions", APP);
     let versions = |home: &Home| home.run("uniq /srv/site/data/versions").replace('\n', " ");
@@ -362,6 +364,7 @@ docker stop unused
 "#;
 
 #[test]
+#[ignore = "needs the lab"]
 fn one_broken_container_stops_no_other_on_debian_13() {
     let mut home = Home::new("broken", MIXED);
     let usual = ["job failed", "once failed", "unused stopped"];

@@ -139,6 +139,7 @@ fn start_round(cluster: &Cluster, node: usize) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn on_a_lan_one_end_of_a_broken_path_steps_out_and_the_others_serve() {
     let watched = with_service(on_lan(LabOptions::unique("broken-pair"), 3));
     let (cluster, lab) = (&watched.cluster, watched.cluster.lab());
@@ -176,6 +177,7 @@ fn on_a_lan_one_end_of_a_broken_path_steps_out_and_the_others_serve() {
 
 /// The default wait for a service that the guard does not cover would outlast this test.
 #[test]
+#[ignore = "needs the lab"]
 fn two_of_three_nodes_start_a_guarded_service_soon_after_a_power_failure() {
     let cluster = Cluster::formed("cold-start", 3).unwrap();
     cluster.install_noted().unwrap();
@@ -194,6 +196,7 @@ fn two_of_three_nodes_start_a_guarded_service_soon_after_a_power_failure() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn in_a_mesh_a_broken_path_is_relayed_and_a_node_that_loses_large_packets_steps_out() {
     let watched = with_service(Cluster::formed("lossy-node", 3).unwrap());
     let (cluster, lab) = (&watched.cluster, watched.cluster.lab());
@@ -220,6 +223,7 @@ fn in_a_mesh_a_broken_path_is_relayed_and_a_node_that_loses_large_packets_steps_
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_node_with_a_full_or_read_only_disk_starts_votes_fences_and_holds() {
     let cluster = Cluster::formed_in(LabOptions::unique("bad-disk").disk(STATE_FOLDER, 1 << 20)).unwrap();
     let plant = Plant::build(&cluster);
@@ -280,6 +284,7 @@ fn a_node_with_a_full_or_read_only_disk_starts_votes_fences_and_holds() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_node_with_a_stalled_disk_votes_and_takes_over() {
     let cluster = Cluster::fresh(LabOptions::unique("stalled").switched_off()).unwrap();
     let bad = 1;
@@ -323,6 +328,7 @@ fn a_node_with_a_stalled_disk_votes_and_takes_over() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_node_that_missed_a_join_returns_and_one_from_before_all_joins_gives_up_its_quorum() {
     let cluster = on_lan(LabOptions::unique("old-conf").nodes(5), 1);
     let snapshot = take_snapshot(&cluster, 0);
@@ -356,6 +362,7 @@ fn a_node_that_missed_a_join_returns_and_one_from_before_all_joins_gives_up_its_
 
 /// A cluster of its own: a clone takes over the tunnels of its original, which stay down for up to 15 s after it.
 #[test]
+#[ignore = "needs the lab"]
 fn in_a_mesh_a_clone_is_named() {
     let cluster = Cluster::fresh(LabOptions::unique("clone").nodes(4)).unwrap();
     cluster.init(0).unwrap();
@@ -373,6 +380,7 @@ fn in_a_mesh_a_clone_is_named() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn in_a_mesh_an_old_snapshot_starts_no_service() {
     let cluster = Cluster::fresh(LabOptions::unique("snapshot")).unwrap();
     cluster.install_noted().unwrap();

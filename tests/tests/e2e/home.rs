@@ -24,6 +24,7 @@ fn formed(endpoints: Endpoints) -> Cluster {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_joining_node_sends_its_first_packet_to_its_neighbour_over_the_lan() {
     let cluster = fresh();
     // WireGuard's messages of type 4 carry data. The router is 10.77.0.52.
@@ -38,6 +39,7 @@ fn a_joining_node_sends_its_first_packet_to_its_neighbour_over_the_lan() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn nodes_with_forwarded_ports_outlive_their_line_and_boot_without_it() {
     let cluster = formed(Endpoints::Forwarded);
     outlive_break(&cluster, BREAK).unwrap();
@@ -52,11 +54,13 @@ fn nodes_with_forwarded_ports_outlive_their_line_and_boot_without_it() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn nodes_with_ipv6_endpoints_outlive_their_prefix() {
     outlive_break(&formed(Endpoints::Ipv6), BREAK).unwrap();
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_blocked_lan_is_named_and_its_trials_interrupt_nothing() {
     let cluster = fresh();
     let rules =
@@ -81,6 +85,7 @@ fn a_blocked_lan_is_named_and_its_trials_interrupt_nothing() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_node_that_boots_with_a_late_clock_returns_once_it_is_set() {
     let cluster = formed(Endpoints::Detected);
     let nodes = HOME.map(|it| cluster.node(it));
@@ -97,6 +102,7 @@ fn a_node_that_boots_with_a_late_clock_returns_once_it_is_set() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn no_break_at_home_powers_off_the_rented_node() {
     let cluster = formed(Endpoints::Detected);
     let provider = cluster.fence_by_stand_in("{}").unwrap();
@@ -117,6 +123,7 @@ fn move_rented(cluster: &Cluster, from: &str, to: &str) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_rented_node_joins_a_home_that_lets_nothing_in_and_changes_its_address() {
     let cluster = fresh();
     let token = cluster.init(1).unwrap().token;

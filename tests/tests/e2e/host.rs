@@ -15,6 +15,7 @@ fn with_service(label: &str) -> Watched {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn network_manager_and_needrestart_keep_off() {
     let watched = with_service("keep-off");
     let (cluster, holder) = (&watched.cluster, watched.holder());
@@ -49,6 +50,7 @@ fn network_manager_and_needrestart_keep_off() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_restart_of_corosync_hands_the_resources_over_first() {
     let watched = with_service("corosync-up");
     let (cluster, holder) = (&watched.cluster, watched.holder());
@@ -71,6 +73,7 @@ fn a_restart_of_corosync_hands_the_resources_over_first() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn nonlocal_bind_applies_at_boot_and_an_upgrade_does_not_start_a_service() {
     let cluster = Cluster::formed("at-boot", 1).unwrap();
     let node = cluster.node(0);

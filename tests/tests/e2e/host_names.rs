@@ -35,11 +35,13 @@ fn clones_form_a_cluster(label: &str, init: &[&str], join: &[&str]) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_clone_joins_the_machine_whose_host_name_it_has() {
     clones_form_a_cluster("clone-joins", &[], &["--name", "node2"]);
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_clone_under_its_host_name_does_not_take_the_first_nodes_identity() {
     clones_form_a_cluster("clone-first", &["--name", "node1"], &[]);
 }

@@ -50,6 +50,7 @@ fn ring(cluster: &Cluster, node: usize) -> String {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn the_cluster_keeps_working_under_attack_from_its_own_machines() {
     let cluster = Cluster::fresh(LabOptions::unique("hostile").nodes(4)).unwrap();
     let used = cluster.init(0).unwrap().token;
@@ -135,6 +136,7 @@ fn logged_only_a_few_lines(node: &Node) {
 
 /// It may be a foreign process, or a daemon that died at the wrong moment and is still in Corosync's list.
 #[test]
+#[ignore = "needs the lab"]
 fn a_member_without_a_daemon_is_not_waited_for_forever() {
     let cluster = Cluster::formed("ghost", 3).unwrap();
     cluster.node(2).exec_ok(&["systemctl", "stop", "sfha.service"]).unwrap();

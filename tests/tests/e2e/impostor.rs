@@ -38,6 +38,7 @@ const SERVER: &str = r#"
     }"#;
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_user_of_a_member_is_not_taken_for_its_daemon() {
     let cluster = Cluster::fresh(LabOptions::unique("impostor")).unwrap();
     let used = cluster.init(0).unwrap().token;

@@ -106,6 +106,7 @@ fn check_output(cluster: &Cluster, name: &str, file: &str) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn services_are_found_and_their_logs_are_read_from_another_node() {
     let cluster = &prepared(Debian::Bookworm, "inspect", 3, "docker", &["docker.io", "docker-compose"]);
     let holder = cluster.node(0);

@@ -14,6 +14,7 @@ const REJOIN_TIMEOUT: Duration = Duration::from_secs(90);
 type JoinStage = fn(&Node) -> bool;
 
 #[test]
+#[ignore = "needs the lab"]
 fn the_same_token_completes_an_interrupted_join() {
     let cluster = Cluster::fresh(LabOptions::unique("broken").nodes(7)).unwrap();
     let first = cluster.init(0).unwrap();

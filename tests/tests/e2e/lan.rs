@@ -8,6 +8,7 @@ use sfha_tests::lab::{LabOptions, Output, wait_until};
 use crate::common::{WEB, Watched, vip};
 
 #[test]
+#[ignore = "needs the lab"]
 fn nodes_join_and_leave_a_cluster_without_a_mesh() {
     let cluster = Cluster::fresh(LabOptions::unique("lan").nodes(5)).unwrap();
     let first: TokenMade = cluster.ask(0, &["init", "--cluster", CLUSTER]).unwrap();

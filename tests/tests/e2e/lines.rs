@@ -204,6 +204,7 @@ fn needed_daemon_restarts_and_stops(cluster: &Cluster, holder: usize, idle: usiz
 
 /// As behind a full queue: the holder still hears the others when they have not heard it for a while.
 #[test]
+#[ignore = "needs the lab"]
 fn a_holder_that_hears_late_ends_before_its_successor_begins() {
     let watched = in_mesh("late-holder", "wan", WITH_THE_VIP);
     let (cluster, holder) = (&watched.cluster, watched.holder());
@@ -230,11 +231,13 @@ fn a_holder_that_hears_late_ends_before_its_successor_begins() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_slow_idle_site_stays_out_and_interrupts_nothing() {
     interrupts_nothing(in_mesh("slow-site", "wan", WITH_THE_VIP), &[("slow", slow_with_a_break)]);
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_idle_node_that_flaps_starves_or_loses_the_holder_interrupts_nothing() {
     let faults: [(_, Fault); _] = [
         ("cut from the holder", cut_from_the_holder),
@@ -246,6 +249,7 @@ fn an_idle_node_that_flaps_starves_or_loses_the_holder_interrupts_nothing() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn restarts_of_the_holders_corosync_and_of_a_needed_daemon_interrupt_nothing() {
     let faults: [(_, Fault); _] =
         [("the holder's Corosync", corosync_restarts), ("a needed daemon", needed_daemon_restarts_and_stops)];
@@ -264,6 +268,7 @@ fn pause_is_no_failure(cluster: &Cluster, node: usize, time: Duration) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_pause_within_the_profile_leaves_the_service_running() {
     let watched = in_mesh("short-pause", "wan", BESIDE_THE_VIP);
     let (cluster, holder) = (&watched.cluster, watched.holder());
@@ -278,6 +283,7 @@ fn a_pause_within_the_profile_leaves_the_service_running() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_service_that_is_killed_after_a_pause_has_not_failed_and_comes_back() {
     let watched = in_mesh("long-pause", "lan", BESIDE_THE_VIP);
     let (cluster, holder) = (&watched.cluster, watched.holder());
@@ -295,6 +301,7 @@ fn a_service_that_is_killed_after_a_pause_has_not_failed_and_comes_back() {
 
 /// The sites are 10, 25 and 35 ms apart. A wait for the service's stop timeout would outlast this test.
 #[test]
+#[ignore = "needs the lab"]
 fn the_loss_of_the_holders_site_of_two_nodes_is_survived() {
     let (lost, left) = ([0, 1], [2, 3, 4]);
     let options = LabOptions::unique("lost-site").nodes(5);
@@ -331,6 +338,7 @@ fn name_sites(cluster: &Cluster, sites: &[&str]) -> Option<bool> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn two_nodes_at_home_outlast_the_line_to_a_rented_one_and_each_other() {
     let line = Line::both("delay=15ms,jitter=5ms,kbit=10000,queue=1s".parse().unwrap());
     let cluster = Cluster::formed_in(LabOptions::unique("home").site(&[2], line)).unwrap();

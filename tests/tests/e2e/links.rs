@@ -50,6 +50,7 @@ fn wait_links(cluster: &Cluster, wanted: [(&str, bool); 2]) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn the_cluster_lives_while_either_of_its_links_does() {
     let cluster = formed("links", 3, 3);
     wait_links(&cluster, [("mesh", true), ("lan", true)]);
@@ -98,6 +99,7 @@ fn the_cluster_lives_while_either_of_its_links_does() {
 
 /// A node without a ring is also notified over the LAN, which is the only path here.
 #[test]
+#[ignore = "needs the lab"]
 fn without_the_mesh_a_partial_cut_never_makes_two_holders_either() {
     let watched = Watched::over(formed("halves", 3, 3));
     let cluster = &watched.cluster;
@@ -111,6 +113,7 @@ fn without_the_mesh_a_partial_cut_never_makes_two_holders_either() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_node_without_an_address_on_the_lan_is_refused_until_it_names_one() {
     let cluster = formed("lanless", 4, 3);
     let node = cluster.node(3);

@@ -36,6 +36,7 @@ fn journals_without_vips(cluster: &Cluster) -> String {
 
 /// The lab's daemon is not optimised, and needs more than the release.
 #[test]
+#[ignore = "needs the lab"]
 fn all_vips_start_move_and_are_taken_over_on_a_starved_node() {
     let cluster = formed("many-vips");
     let percent = rounds("SFHA_STARVED_PERCENT", 15).try_into().unwrap();
@@ -47,6 +48,7 @@ fn all_vips_start_move_and_are_taken_over_on_a_starved_node() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_holder_that_is_too_slow_for_its_vips_leaves_them_to_another_node() {
     let cluster = formed_without_mesh(LabOptions::unique("many-slow"));
     cluster.set_vips(MAX_VIPS).unwrap();
@@ -63,6 +65,7 @@ fn a_holder_that_is_too_slow_for_its_vips_leaves_them_to_another_node() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn all_services_start_move_and_are_taken_over() {
     let cluster = formed("many-services");
     cluster.set_services(MAX_SERVICES).unwrap();
@@ -86,6 +89,7 @@ fn all_services_start_move_and_are_taken_over() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn all_services_start_on_a_starved_node() {
     let cluster = formed("many-starved");
     cluster.node(0).limit_cpu(Some(rounds("SFHA_STARVED_PERCENT", 20).try_into().unwrap())).unwrap();
@@ -94,6 +98,7 @@ fn all_services_start_on_a_starved_node() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn calls_that_the_bus_refuses_fail_no_service() {
     let cluster = formed("many-calls");
     cluster.set_services(12).unwrap();
@@ -106,6 +111,7 @@ fn calls_that_the_bus_refuses_fail_no_service() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_oneshot_runs_once_although_systemd_answers_too_late() {
     let cluster = Cluster::formed("no-reply", 1).unwrap();
     let node = cluster.node(0);
@@ -136,6 +142,7 @@ fn a_oneshot_runs_once_although_systemd_answers_too_late() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_daemon_without_free_descriptors_keeps_and_releases_its_vip() {
     let cluster = formed("no-descriptors");
     cluster.set_vips(1).unwrap();

@@ -24,6 +24,7 @@ const COROSYNC: u16 = 5405;
 const SERVICE: u16 = 9099;
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_address_in_an_ipv4_mesh_is_reached_from_every_node_wherever_it_is() {
     let mesh = MeshVip::new("meshvip", "10.100.0.1/24", "10.100.0.50/24");
     mesh.lives();
@@ -32,6 +33,7 @@ fn an_address_in_an_ipv4_mesh_is_reached_from_every_node_wherever_it_is() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_address_in_an_ipv6_mesh_is_reached_from_every_node_wherever_it_is() {
     let mesh = MeshVip::new("meshvip6", "fd00:5f::1/64", "fd00:5f::50/64");
     mesh.lives();

@@ -59,6 +59,7 @@ fn wait_nat_report(cluster: &Cluster, node: usize, code: &str) -> Value {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn two_cones_find_the_direct_path_by_what_the_third_node_sees() {
     let cluster = behind("cones", [Some(Nat::Cone), Some(Nat::Cone)]);
     let took = cluster.wait_path(1, 2, "direct", MAX_WAIT).unwrap();
@@ -94,6 +95,7 @@ fn two_cones_find_the_direct_path_by_what_the_third_node_sees() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn one_side_behind_nat_calls_the_other() {
     let cluster = behind("oneside", [None, Some(Nat::Symmetric)]);
     cluster.wait_path(1, 2, "direct", MAX_WAIT).unwrap();
@@ -108,6 +110,7 @@ fn one_side_behind_nat_calls_the_other() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn two_symmetric_nats_are_relayed_by_the_node_that_both_reach() {
     let cluster = behind("symmetric", [Some(Nat::Symmetric), Some(Nat::Symmetric)]);
     let took = cluster.wait_path(1, 2, "node1", MAX_WAIT).unwrap();
@@ -179,6 +182,7 @@ fn two_symmetric_nats_are_relayed_by_the_node_that_both_reach() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_relay_takes_over_when_the_direct_path_breaks_and_is_given_up_when_it_is_back() {
     let cluster = behind("relay", [None, None]);
     for (one, other) in [(0, 1), (0, 2), (1, 2)] {
@@ -204,6 +208,7 @@ fn a_relay_takes_over_when_the_direct_path_breaks_and_is_given_up_when_it_is_bac
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_name_that_does_not_resolve_delays_nothing() {
     let cluster = Cluster::fresh(LabOptions::unique("names").nodes(3)).unwrap();
     let made: sfha_proto::mesh::TokenMade = cluster
@@ -238,6 +243,7 @@ fn a_name_that_does_not_resolve_delays_nothing() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn two_nodes_behind_one_router_use_their_lan_and_their_tokens_work_from_outside() {
     let cluster = Cluster::fresh(LabOptions::unique("home").nodes(4).behind_nat(1, Nat::Cone)).unwrap();
     cluster.lab().share_router(2, 1).unwrap();

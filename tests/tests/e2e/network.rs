@@ -9,6 +9,7 @@ use sfha_tests::lab::wait_until;
 use crate::common::{Watched, stays, vip};
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_cut_off_holder_gives_the_address_up_before_another_takes_it() {
     let watched = Watched::new("network", 3);
     let cluster = &watched.cluster;
@@ -72,6 +73,7 @@ fn a_cut_off_holder_gives_the_address_up_before_another_takes_it() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_holder_without_a_ring_releases_the_address_in_time() {
     let watched = Watched::new("partly", 5);
     watched.survives_partial_cuts(3);

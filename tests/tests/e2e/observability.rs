@@ -36,6 +36,7 @@ fn events_in(text: &str) -> Vec<HistoryEvent> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn the_history_has_a_power_cut_with_its_effects_and_survives_a_killed_daemon() {
     let watched = Watched::new("observe", 3);
     let cluster = &watched.cluster;
@@ -183,6 +184,7 @@ fn wait_for(cluster: &Cluster, node: usize, kind: EventKind, fetched: bool) -> V
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn every_node_reports_who_changed_what_even_after_an_absence() {
     let cluster = &Cluster::formed("who", 3).unwrap();
     let alice = Some(Author { user: "root".into(), login: Some("alice".into()), node: "node2".into() });
@@ -248,6 +250,7 @@ fn every_node_reports_who_changed_what_even_after_an_absence() {
 
 /// Node 3 asks what it has missed, and has left the ring again when the answer arrives.
 #[test]
+#[ignore = "needs the lab"]
 fn an_answer_during_the_next_absence_doubles_and_hides_no_event() {
     let cluster = &Cluster::formed("late-answer", 3).unwrap();
     let nft = |command: &str| cluster.node(2).sh(&format!("nft '{command}'")).unwrap();
@@ -283,6 +286,7 @@ fn an_answer_during_the_next_absence_doubles_and_hides_no_event() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn users_have_only_their_permissions_and_are_refused_clearly() {
     let cluster = Cluster::formed("access", 1).unwrap();
     let node = cluster.node(0);

@@ -73,6 +73,7 @@ fn refusal(cluster: &Cluster, node: usize, args: &[&str]) -> (String, Value) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_agent_runs_a_service_on_one_node_and_gets_its_parameters_as_they_were_written() {
     let cluster = Cluster::formed("ocf", 3).unwrap();
     // The third node does not have the agent.

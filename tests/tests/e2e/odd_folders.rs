@@ -34,6 +34,7 @@ docker run --detach --rm --name passing --stop-timeout 0 --volume /srv/wiki/file
 "#;
 
 #[test]
+#[ignore = "needs the lab"]
 fn each_project_is_protected_or_left_running_on_debian_13() {
     let server = Server::running("odd-folders", PROJECTS).unwrap();
     let run = |node, script: &str| server.run(node, script).unwrap();

@@ -10,6 +10,7 @@ use crate::common::stays;
 use crate::recipes::{holder, on_all};
 
 #[test]
+#[ignore = "needs the lab"]
 fn one_service_is_stopped_restarted_and_left_alone() {
     let cluster = Cluster::formed("one", 3).unwrap();
     on_all(&cluster, |node| {

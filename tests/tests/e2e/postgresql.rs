@@ -121,6 +121,7 @@ fn kept(node: &Node, text: &str) -> usize {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_server_is_taken_over_and_given_back_and_no_data_is_deleted() {
     let cluster = installed(Debian::Bookworm, "pg-life", |lab| {
         sql(lab.node(1), "create table own as select 'only-on-node2'").unwrap();
@@ -195,6 +196,7 @@ fn a_server_is_taken_over_and_given_back_and_no_data_is_deleted() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_stale_copy_is_only_promoted_by_an_operator_and_the_lost_writes_are_kept() {
     let cluster = installed(Debian::Bookworm, "pg-loss", |_| {});
     database::replicate(&cluster, "--only node1,node2 --stop-timeout 2s").unwrap();
@@ -287,6 +289,7 @@ fn a_restored_disk_promotes_no_stale_copy_and_a_snapshot_erases_nothing(cluster:
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_surviving_replica_serves_alone_once_an_operator_has_chosen_it() {
     let cluster = installed(Debian::Bookworm, "pg-alone", |_| {});
     let [first, second, third] = ALL.map(|node| cluster.node(node));
@@ -321,6 +324,7 @@ fn a_surviving_replica_serves_alone_once_an_operator_has_chosen_it() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_node_that_never_had_the_server_holds_up_no_removal() {
     let cluster = installed(Debian::Bookworm, "pg-absent", |lab| {
         lab.nodes()[2].sh(&format!("systemctl stop {UNIT}; rm /usr/lib/postgresql/*/bin/postgres")).unwrap();
@@ -333,6 +337,7 @@ fn a_node_that_never_had_the_server_holds_up_no_removal() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_primary_is_removed_while_clients_write_and_loses_no_commit() {
     let cluster = &installed(Debian::Bookworm, "pg-removal", |_| {});
     let _logs = Logs(cluster);

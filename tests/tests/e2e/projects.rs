@@ -70,11 +70,13 @@ fn with_docker(debian: Debian, label: &str) -> Cluster {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_project_runs_as_under_compose() {
     check_project(Debian::Bookworm);
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_project_runs_as_under_compose_on_debian_13() {
     check_project(Debian::Trixie);
 }
@@ -197,6 +199,7 @@ fn lasting_failures_count_and_are_explained(cluster: &Cluster) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_container_reaches_the_database_on_its_own_node_and_on_another() {
     let cluster = &with_docker(Debian::Bookworm, "project-db");
     cluster.lab().nodes().iter().for_each(|node| {
@@ -220,6 +223,7 @@ fn a_container_reaches_the_database_on_its_own_node_and_on_another() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_built_image_and_an_anonymous_volume_follow_a_replicated_project() {
     let cluster =
         Cluster::formed_in(lab_of(Debian::Bookworm, "images").nodes(3).with_volatile_disks()).unwrap();
@@ -289,6 +293,7 @@ fn a_built_image_and_an_anonymous_volume_follow_a_replicated_project() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_neighbour_loses_no_write_and_a_container_cannot_change_its_project() {
     let cluster =
         Cluster::formed_in(lab_of(Debian::Bookworm, "neighbour").nodes(3).with_volatile_disks()).unwrap();

@@ -82,6 +82,7 @@ fn set_device(cluster: &Cluster, settings: &str) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn with_a_quorum_device_one_of_two_nodes_goes_on_and_only_one() {
     let cluster = two_nodes("qdevice", &[WITNESS]);
     let witness = cluster.node(WITNESS);
@@ -206,6 +207,7 @@ fn logged(cluster: &Cluster, what: &str) -> Vec<u64> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_changed_quorum_device_is_asked_by_no_node_while_another_one_asks_the_old_one() {
     const NEW_WITNESS: usize = 3;
     let cluster = two_nodes("new-device", &[WITNESS, NEW_WITNESS]);
@@ -293,6 +295,7 @@ fn set_up(cluster: &Cluster, witness: usize) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_distant_device_gets_a_timeout_that_fits_its_line() {
     let line = |lane: &str| Line::both(lane.parse().unwrap());
     let cluster =
@@ -306,6 +309,7 @@ fn a_distant_device_gets_a_timeout_that_fits_its_line() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn with_two_nodes_and_a_device_shutting_down_the_idle_one_interrupts_nothing() {
     let cluster = two_nodes("idle", &[WITNESS]);
     let said = cluster.sfha(0, &["status"]).unwrap().stdout;
@@ -358,6 +362,7 @@ fn with_two_nodes_and_a_device_shutting_down_the_idle_one_interrupts_nothing() {
 
 /// The stop timeout is longer than this test may take: no node waits for it.
 #[test]
+#[ignore = "needs the lab"]
 fn of_two_nodes_with_a_device_the_holder_wins_a_split_and_does_not_wait_for_the_idle_one() {
     let cluster = two_nodes("holder-wins", &[WITNESS]);
     set_device(&cluster, &format!("host: {}, tls: off", cluster.node(WITNESS).ip()));

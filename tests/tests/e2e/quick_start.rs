@@ -45,11 +45,13 @@ fn the_readme_has_no_other_commands() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn three_bare_servers_become_a_cluster_by_what_the_page_says() {
     followed_on(Debian::Bookworm, "quick");
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn so_do_three_servers_of_debian_13() {
     followed_on(Debian::Trixie, "quick13");
 }

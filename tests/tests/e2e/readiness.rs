@@ -43,6 +43,7 @@ fn predicted_holder(cluster: &Cluster) -> Value {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn whatever_keeps_idle_nodes_from_taking_over_is_named_until_it_is_repaired() {
     let cluster = Cluster::formed_in(LabOptions::unique("readiness").disk(STATE_FOLDER, 1 << 20)).unwrap();
     cluster.install_noted().unwrap();
@@ -96,6 +97,7 @@ fn whatever_keeps_idle_nodes_from_taking_over_is_named_until_it_is_repaired() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_narrow_path_is_measured_and_the_mesh_gets_a_smaller_mtu_and_keeps_its_interface() {
     let cluster = Cluster::formed("narrow", 3).unwrap();
     wait_ok(&cluster);
@@ -125,6 +127,7 @@ fn a_narrow_path_is_measured_and_the_mesh_gets_a_smaller_mtu_and_keeps_its_inter
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn the_only_relay_is_named_and_no_takeover_is_promised_after_its_loss() {
     let options =
         LabOptions::unique("only-relay").behind_nat(1, Nat::Symmetric).behind_nat(2, Nat::Symmetric);
@@ -137,6 +140,7 @@ fn the_only_relay_is_named_and_no_takeover_is_promised_after_its_loss() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_node_that_joins_over_a_narrow_path_is_told_so() {
     let cluster = Cluster::fresh(LabOptions::unique("narrow-join").nodes(2)).unwrap();
     let token = cluster.init(0).unwrap().token;

@@ -104,6 +104,7 @@ fn prepared(label: &str, nodes: usize) -> Cluster {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn servers_and_jobs_run_on_one_node_by_what_the_page_says() {
     let cluster = prepared("recipes", 2);
 
@@ -192,6 +193,7 @@ fn servers_and_jobs_run_on_one_node_by_what_the_page_says() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_address_follows_the_primary_that_patroni_has_elected() {
     let cluster = Cluster::formed("patroni", 2).unwrap();
     let nodes = cluster.lab().nodes();

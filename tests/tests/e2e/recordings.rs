@@ -28,6 +28,7 @@ fn restart(cluster: &Cluster) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn what_daemons_record_replays_to_the_same_actions_byte_for_byte() {
     let cluster = Cluster::formed("record", 3).unwrap();
     restart(&cluster);

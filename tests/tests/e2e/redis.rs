@@ -23,11 +23,13 @@ pub fn redis(node: &Node, command: &str) -> String {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn redis_loses_nothing_in_a_move_or_when_its_primary_restarts_empty() {
     check_redis(Debian::Bookworm);
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn redis_loses_nothing_on_debian_13() {
     check_redis(Debian::Trixie);
 }
@@ -98,11 +100,13 @@ pub fn wait_keys(node: &Node, count: usize) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn no_restart_of_redis_erases_the_only_good_copy() {
     check_restarts(Debian::Bookworm);
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn no_restart_of_redis_erases_a_copy_on_debian_13() {
     check_restarts(Debian::Trixie);
 }
@@ -170,6 +174,7 @@ fn check_restarts(debian: Debian) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_primary_of_redis_is_only_removed_once_a_replica_has_its_last_writes() {
     let cluster = Cluster::formed_in(LabOptions::unique("redis-removal").with_volatile_disks()).unwrap();
     let [first, second, third] = [0, 1, 2].map(|node| cluster.node(node));
@@ -200,6 +205,7 @@ fn a_primary_of_redis_is_only_removed_once_a_replica_has_its_last_writes() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn the_driver_of_the_page_replicates_its_log() {
     let cluster = Cluster::formed_in(LabOptions::unique("driver").with_volatile_disks()).unwrap();
     let page = std::fs::read_to_string(root().join("docs/fr/pilotes.md")).unwrap();

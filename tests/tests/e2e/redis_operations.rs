@@ -22,6 +22,7 @@ fn wait_shown(cluster: &Cluster, text: &str) -> String {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn the_password_changes_on_one_node_after_the_other() {
     let cluster = replicated("redis-password");
     let [first, second] = [0, 1].map(|node| cluster.node(node));
@@ -44,6 +45,7 @@ fn the_password_changes_on_one_node_after_the_other() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_rewritten_configuration_keeps_nothing_of_sfha_after_the_removal() {
     let cluster = replicated("redis-rewrite");
     let [first, second] = [0, 1].map(|node| cluster.node(node));
@@ -59,6 +61,7 @@ fn a_rewritten_configuration_keeps_nothing_of_sfha_after_the_removal() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_stop_during_a_background_save_loses_nothing_and_a_slow_save_is_named() {
     let cluster = replicated("redis-save");
     let [first, second] = [0, 1].map(|node| cluster.node(node));
@@ -90,6 +93,7 @@ fn a_stop_during_a_background_save_loses_nothing_and_a_slow_save_is_named() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_broken_copy_names_its_trouble_and_is_rebuilt() {
     let cluster = replicated("redis-broken");
     let [first, second] = [0, 1].map(|node| cluster.node(node));

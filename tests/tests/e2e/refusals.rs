@@ -15,6 +15,7 @@ const STRANGER: usize = 2;
 const USER: usize = 3;
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_refused_command_names_the_cause_and_leaves_the_node_unchanged() {
     let cluster = Cluster::fresh(LabOptions::unique("refusals").nodes(4)).unwrap();
     let used = cluster.init(MEMBER).unwrap().token;

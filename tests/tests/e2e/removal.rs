@@ -16,6 +16,7 @@ use crate::contract;
 const KEY: &str = "8f3Yq0m1Tq7mZ2b6c0VtX9a1kP4rS5uW7yB2nD6hJ1M=";
 
 #[test]
+#[ignore = "needs the lab"]
 fn live_and_dead_nodes_are_removed_and_the_rest_serves() {
     let watched = Watched::new("removal", 4);
     let cluster = &watched.cluster;
@@ -79,6 +80,7 @@ fn live_and_dead_nodes_are_removed_and_the_rest_serves() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn nodes_leave_until_one_is_left_and_come_back() {
     let watched = Watched::new("leave", 3);
     let cluster = &watched.cluster;
@@ -119,6 +121,7 @@ fn nodes_leave_until_one_is_left_and_come_back() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_leave_whose_daemon_is_killed_is_finished_by_the_next() {
     let watched = Watched::new("killed", 4);
     let cluster = &watched.cluster;
@@ -149,6 +152,7 @@ fn a_leave_whose_daemon_is_killed_is_finished_by_the_next() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_node_whose_vote_is_still_needed_can_leave() {
     let watched = Watched::new("spare", 4);
     let cluster = &watched.cluster;
@@ -173,6 +177,7 @@ fn a_node_whose_vote_is_still_needed_can_leave() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn peers_that_are_no_nodes_and_a_mesh_that_goes_down_and_up() {
     let cluster = Cluster::formed("peers", 3).unwrap();
     let add = ["mesh", "add-peer", "--name", "laptop", "--pubkey", KEY, "--ip", "10.100.0.9"];
@@ -237,6 +242,7 @@ fn peers_that_are_no_nodes_and_a_mesh_that_goes_down_and_up() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_node_that_is_away_for_too_long_is_removed_if_configured() {
     let cluster = Cluster::formed("away", 3).unwrap();
     let _: Value = cluster.ask(0, &["mesh", "auto-remove", "1min"]).unwrap();

@@ -15,6 +15,7 @@ const COROSYNC: &str = "corosync.service";
 const HANG_DURATION: Duration = Duration::from_secs(10);
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_corosync_that_dies_or_hangs_costs_its_node_no_more_than_its_address() {
     let watched = Watched::new("ring", 3);
     let cluster = &watched.cluster;
@@ -98,6 +99,7 @@ fn a_corosync_that_dies_or_hangs_costs_its_node_no_more_than_its_address() {
 
 /// Corosync's token is small: the ring and its quorum stay while messages are lost.
 #[test]
+#[ignore = "needs the lab"]
 fn a_holder_that_loses_large_packets_holds_nothing_beside_another_node() {
     let watched = Watched::new("large-packets", 3);
     let cluster = &watched.cluster;
@@ -157,6 +159,7 @@ fn a_holder_that_loses_large_packets_holds_nothing_beside_another_node() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn two_nodes_serve_only_after_they_have_met_and_old_disks_only_lose_what_they_never_had() {
     let watched = Watched::new("pair", 2);
     let cluster = &watched.cluster;
@@ -227,6 +230,7 @@ fn restore(cluster: &Cluster, node: usize) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_hung_corosync_is_named_and_replaced() {
     let cluster = Cluster::formed("hung", 3).unwrap();
     cluster.signal(2, COROSYNC, UnixSignal::SIGSTOP).unwrap();

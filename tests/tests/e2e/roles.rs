@@ -53,6 +53,7 @@ fn settled(cluster: &Cluster, nodes: &[usize]) -> usize {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn every_node_has_one_of_two_roles_through_a_move_a_power_cut_and_a_return() {
     let cluster = Cluster::formed("roles", 3).unwrap();
     let all = cluster.all();

@@ -102,6 +102,7 @@ fn refused(cluster: &Cluster, node: usize, args: &[&str], code: &str) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn every_node_changes_its_key_under_traffic() {
     let watched = Watched::new("rotate", 3);
     let cluster = &watched.cluster;
@@ -183,6 +184,7 @@ fn every_node_changes_its_key_under_traffic() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_rotation_that_was_interrupted_anywhere_is_finished_by_the_same_command() {
     let cluster = Cluster::formed("rotkill", 3).unwrap();
     let before = rings(&cluster);
@@ -265,6 +267,7 @@ fn interrupted(cluster: &Cluster, what: &str, moment: impl FnOnce()) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_node_that_was_away_finds_the_others_with_the_keys_they_have_changed_to() {
     let cluster = Cluster::formed("rotaway", 3).unwrap();
     let old: Vec<String> = cluster.all().into_iter().map(|node| key(&cluster, node)).collect();

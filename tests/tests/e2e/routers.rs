@@ -66,6 +66,7 @@ fn wait_copied(node: &Node, [near, _]: &[TcpStream; 2]) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_connection_through_two_routers_outlives_a_move_and_a_power_cut() {
     let cluster = Cluster::formed("routers", 2).unwrap();
     cluster.lab().add_second_network().unwrap();
@@ -96,6 +97,7 @@ fn a_connection_through_two_routers_outlives_a_move_and_a_power_cut() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_route_moves_with_its_vip_and_every_node_may_bind_to_it() {
     let cluster = Cluster::formed("routes", 2).unwrap();
     let route = "203.0.113.0/24 via 10.77.0.250";

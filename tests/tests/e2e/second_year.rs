@@ -38,6 +38,7 @@ fn journal(cluster: &Cluster, node: usize, unit: &str) -> String {
 
 /// On a LAN, where a removed node still reaches Corosync.
 #[test]
+#[ignore = "needs the lab"]
 fn new_secrets_interrupt_nothing_and_the_old_ones_open_nothing() {
     let cluster = Cluster::fresh(LabOptions::unique("renew").nodes(4)).unwrap();
     let _: Value = cluster.ask(0, &["init", "--cluster", CLUSTER]).unwrap();
@@ -92,6 +93,7 @@ fn new_secrets_interrupt_nothing_and_the_old_ones_open_nothing() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_renewal_ends_well_after_a_power_cut_in_any_stage_and_reaches_nodes_that_were_away() {
     let watched = Watched::new("renew-cut", 3);
     let (cluster, all) = (&watched.cluster, [0, 1, 2]);
@@ -148,6 +150,7 @@ fn a_renewal_ends_well_after_a_power_cut_in_any_stage_and_reaches_nodes_that_wer
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_new_endpoint_is_set_or_noticed_and_reaches_the_other_nodes_and_new_tokens() {
     let cluster = Cluster::formed("endpoint", 2).unwrap();
     let in_token = || Token::decode(&cluster.token(0).unwrap().token).unwrap().claims.initiator.endpoint;
@@ -166,6 +169,7 @@ fn a_new_endpoint_is_set_or_noticed_and_reaches_the_other_nodes_and_new_tokens()
 
 /// node3 is the laptop, with sfha's WireGuard device.
 #[test]
+#[ignore = "needs the lab"]
 fn a_laptop_reaches_a_vip_in_the_mesh_wherever_it_is() {
     let cluster = Cluster::fresh(LabOptions::unique("laptop").nodes(3)).unwrap();
     let (laptop, nodes) = (cluster.node(2), [0, 1]);
@@ -207,6 +211,7 @@ fn a_laptop_reaches_a_vip_in_the_mesh_wherever_it_is() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_public_proxy_follows_a_vip_in_the_mesh_and_names_follow_the_cluster() {
     let cluster = Cluster::formed("names", 3).unwrap();
     let hosts = |node: usize| cluster.node(node).read_file("/etc/hosts").unwrap();

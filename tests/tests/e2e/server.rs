@@ -197,6 +197,7 @@ impl Scene {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_whole_server_is_protected_and_given_back_on_debian_13() {
     let mut scene = Scene::new("server");
     scene.protect();
@@ -212,6 +213,7 @@ fn a_whole_server_is_protected_and_given_back_on_debian_13() {
 
 /// The other server pulls a container image from the registry if the holder has no room to pack that image.
 #[test]
+#[ignore = "needs the lab"]
 fn images_of_a_registry_and_a_joined_container_follow_on_debian_13() {
     let server = Server::running("registry", "").unwrap();
     let run = |node, script: &str| server.run(node, script).unwrap();

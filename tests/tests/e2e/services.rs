@@ -58,6 +58,7 @@ fn others(cluster: &Cluster, node: usize) -> Vec<usize> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_service_with_its_address_survives_a_power_cut_and_is_never_twice() {
     let cluster = Cluster::formed("service", 3).unwrap();
     install(&cluster);
@@ -115,6 +116,7 @@ fn a_service_with_its_address_survives_a_power_cut_and_is_never_twice() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_service_that_fails_is_restarted_then_moved_and_runs_nowhere_else() {
     let cluster = Cluster::formed("service-fails", 3).unwrap();
     install(&cluster);

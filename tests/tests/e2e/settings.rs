@@ -24,6 +24,7 @@ fn refused(cluster: &Cluster, node: usize, line: &str, why: &str) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_running_service_is_changed_exported_and_applied_again() {
     let cluster = &Cluster::formed_in(LabOptions::unique("settings").with_volatile_disks()).unwrap();
     let sh = |node, script: &str| cluster.node(node).sh(script).unwrap();
@@ -130,6 +131,7 @@ fn a_running_service_is_changed_exported_and_applied_again() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_followed_log_has_each_line_once_through_a_move_and_back() {
     const COUNTER: &str = r#"cat >/etc/systemd/system/app.service <<'END'
 [Service]

@@ -65,6 +65,7 @@ fn simulated(watched: &Watched, on: usize, event: &str, eyes: &[usize], happen: 
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn the_predictions_of_simulate_come_true() {
     let watched = Watched::new("simulate", 3);
     let cluster = &watched.cluster;

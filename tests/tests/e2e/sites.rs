@@ -35,6 +35,7 @@ fn form(options: LabOptions) -> Cluster {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_cluster_of_distant_sites_moves_rotates_and_survives_a_loss() {
     let [second, third] = ROUND_TRIPS.map(Line::round_trip);
     let options = LabOptions::unique("sites").site(&[1], second).site(&[2], third);

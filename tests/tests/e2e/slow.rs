@@ -97,6 +97,7 @@ fn client_that_never_reads(cluster: &Cluster, node: usize) -> UnixStream {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_hanging_dependency_delays_nothing_else() {
     let watched = Watched::new("slow", 3);
     let cluster = &watched.cluster;

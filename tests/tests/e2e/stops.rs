@@ -78,6 +78,7 @@ fn at_work(cluster: &Cluster, node: usize) -> Vec<&'static str> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_service_whose_stop_is_not_proven_starts_nowhere_else_until_it_is() {
     let cluster = Cluster::formed("stops", 2).unwrap();
     let (first, all) = (cluster.node(0), HARD_TO_STOP.map(|(name, ..)| name));
@@ -159,6 +160,7 @@ const FRONT: &str = "ExecStart=sleep infinity\n\
     ExecStop=sh -c 'sleep 0.5; systemctl is-active job.timer && echo front >>/root/stops'";
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_node_that_shuts_down_stops_its_services_in_order_and_hands_them_over() {
     let cluster = Cluster::formed("shutdown", 2).unwrap();
     for (name, lines) in

@@ -25,6 +25,7 @@ fn runs(cluster: &Cluster, node: usize) -> bool {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_service_that_survives_being_killed_is_reported_and_its_node_fenced_if_possible() {
     let cluster = Cluster::formed("stuck", 3).unwrap();
     for node in cluster.lab().nodes() {

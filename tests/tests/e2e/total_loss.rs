@@ -39,6 +39,7 @@ fn restore_in_place(cluster: &Cluster, repository: &str) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_application_runs_again_from_its_nightly_backup_and_gets_copies() {
     let page = std::fs::read_to_string(root().join("docs/fr/sauvegardes.md")).unwrap();
     let old = servers("total-loss-old");

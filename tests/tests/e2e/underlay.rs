@@ -20,6 +20,7 @@ fn fragments(node: &Node) -> u64 {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn nodes_that_have_only_ipv6_form_a_mesh_whose_packets_fit() {
     let cluster = Cluster::fresh(LabOptions::unique("underlay6").nodes(3)).unwrap();
     for node in cluster.all() {
@@ -82,6 +83,7 @@ fn nodes_that_have_only_ipv6_form_a_mesh_whose_packets_fit() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn the_mtu_of_the_operator_counts_and_an_impossible_one_does_not() {
     let cluster = Cluster::fresh(LabOptions::unique("mtu").nodes(2)).unwrap();
     let init =

@@ -57,6 +57,7 @@ fn wait_on(cluster: &Cluster, name: &str, unit: &str, on: usize) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn misbehaving_units_are_killed_reported_or_left_alone_as_configured() {
     let cluster = Cluster::formed("units", 3).unwrap();
     for node in cluster.lab().nodes() {
@@ -154,6 +155,7 @@ const KINDS: [(&str, &str); 4] = [
 ];
 
 #[test]
+#[ignore = "needs the lab"]
 fn services_added_by_command_survive_crashes_and_can_be_cleaned_up() {
     let cluster = Cluster::formed("kinds", 3).unwrap();
     for node in cluster.lab().nodes() {

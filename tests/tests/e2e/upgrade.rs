@@ -83,6 +83,7 @@ fn stored_state(cluster: &Cluster, node: usize) -> Value {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_upgrade_node_by_node_loses_no_packet_but_while_an_address_is_handed_over() {
     let folder = tempfile::tempdir().unwrap();
     let cluster = old_nodes("upgrade", folder.path());
@@ -171,6 +172,7 @@ fn mixed_cluster(folder: &Path) -> Cluster {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn each_version_joins_the_other_and_the_doctor_reads_the_clocks_afterwards() {
     let folder = tempfile::tempdir().unwrap();
     let cluster = old_nodes("mixed-join", folder.path());
@@ -205,6 +207,7 @@ fn each_version_joins_the_other_and_the_doctor_reads_the_clocks_afterwards() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_service_on_an_old_node_is_changed_from_a_new_one_and_its_log_names_the_version() {
     let folder = tempfile::tempdir().unwrap();
     let cluster = mixed_cluster(folder.path());
@@ -233,6 +236,7 @@ fn a_service_on_an_old_node_is_changed_from_a_new_one_and_its_log_names_the_vers
 
 /// Each of the two is away for a change, and asks the only daemon of the other version when it boots.
 #[test]
+#[ignore = "needs the lab"]
 fn nodes_of_both_versions_catch_up_from_each_other() {
     let folder = tempfile::tempdir().unwrap();
     let cluster = mixed_cluster(folder.path());
@@ -260,6 +264,7 @@ fn nodes_of_both_versions_catch_up_from_each_other() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn databases_and_a_compose_project_keep_their_data_through_an_upgrade() {
     let folder = tempfile::tempdir().unwrap();
     let old = previous(folder.path());
@@ -322,6 +327,7 @@ const UPLOADS: &str =
     "[Service]\nExecStart=busybox nc -ll -p 8080 -e sh -c 'read n; echo >/srv/alice/app/$$n && echo $$n'\n";
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_volume_and_a_database_lose_no_write_of_their_clients_in_an_upgrade() {
     let folder = tempfile::tempdir().unwrap();
     let old = previous(folder.path());

@@ -159,6 +159,7 @@ fn wait_step(cluster: &Cluster, is_so: impl Fn(&OperationStatus) -> bool) -> Ope
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_restore_finishes_or_is_undone_after_a_power_cut_at_any_step() {
     use OperationStep::{Done, Replicate, Restore, Start, Stop};
     let cluster = replicated("volume-restore");
@@ -201,6 +202,7 @@ fn a_restore_finishes_or_is_undone_after_a_power_cut_at_any_step() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn files_follow_go_back_in_time_and_are_handed_back() {
     let cluster = replicated("volume");
     let [first, second, third] = [0, 1, 2].map(|node| cluster.node(node));
@@ -277,6 +279,7 @@ fn files_follow_go_back_in_time_and_are_handed_back() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_full_volume_is_announced_still_moves_and_grows() {
     let cluster = replicated("volume-full");
     let [first, second] = [0, 1].map(|node| cluster.node(node));
@@ -303,6 +306,7 @@ fn a_full_volume_is_announced_still_moves_and_grows() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_rebuild_converts_the_older_layout_or_says_what_prevents_it() {
     let cluster = replicated("volume-layout");
     let [first, second] = [0, 1].map(|node| cluster.node(node));
@@ -342,6 +346,7 @@ fn a_rebuild_converts_the_older_layout_or_says_what_prevents_it() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_copy_that_differs_or_cannot_be_mounted_is_replaced() {
     let cluster = replicated("volume-differs");
     let [first, second, third] = [0, 1, 2].map(|node| cluster.node(node));
@@ -375,6 +380,7 @@ fn a_copy_that_differs_or_cannot_be_mounted_is_replaced() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn on_a_narrow_line_a_first_copy_resumes_and_an_older_copy_takes_over_up_to_the_limit() {
     let cluster = prepared(LabOptions::unique("volume-line").with_volatile_disks().with_lines());
     let [first, second, third] = [0, 1, 2].map(|node| cluster.node(node));
@@ -427,6 +433,7 @@ fn on_a_narrow_line_a_first_copy_resumes_and_an_older_copy_takes_over_up_to_the_
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_holder_is_only_removed_once_the_others_have_its_last_writes() {
     let cluster = prepared(LabOptions::unique("volume-removal").with_volatile_disks().with_lines());
     // Its stop takes longer than a removed node would grant.
@@ -505,6 +512,7 @@ fn a_holder_is_only_removed_once_the_others_have_its_last_writes() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_removal_that_is_cancelled_or_loses_its_node_keeps_the_member_and_its_last_writes() {
     let cluster = prepared(LabOptions::unique("volume-cancel").with_volatile_disks().with_lines());
     let [first, second] = [0, 1].map(|node| cluster.node(node));
@@ -555,6 +563,7 @@ fn a_removal_that_is_cancelled_or_loses_its_node_keeps_the_member_and_its_last_w
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_folder_is_added_later_and_a_lost_mount_or_another_owner_is_noticed() {
     let cluster = replicated("volume-later");
     let first = cluster.node(0);
@@ -575,6 +584,7 @@ fn a_folder_is_added_later_and_a_lost_mount_or_another_owner_is_noticed() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn files_that_keep_the_service_from_starting_are_repaired_on_its_last_primary() {
     let cluster = replicated("volume-typo");
     let first = cluster.node(0);
@@ -609,6 +619,7 @@ fn files_that_keep_the_service_from_starting_are_repaired_on_its_last_primary() 
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_lost_new_folder_is_given_up_on_request_and_a_slow_or_lone_node_gets_its_files_back() {
     let cluster = replicated("volume-out");
     let [first, second, third] = [0, 1, 2].map(|node| cluster.node(node));
@@ -652,6 +663,7 @@ fn begin_precopy(node: &Node, command: &str) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_precopy_leaves_the_application_running_and_can_be_cancelled_or_cut() {
     let cluster = prepared(LabOptions::unique("volume-precopy").with_volatile_disks());
     let [first, second] = [0, 1].map(|node| cluster.node(node));
@@ -693,6 +705,7 @@ fn a_precopy_leaves_the_application_running_and_can_be_cancelled_or_cut() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_application_is_left_alone_while_its_group_cannot_come_to_its_files() {
     let cluster = prepared(LabOptions::unique("volume-group").with_volatile_disks());
     let (first, second) = (cluster.node(0), cluster.node(1));
@@ -755,6 +768,7 @@ fn an_application_is_left_alone_while_its_group_cannot_come_to_its_files() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_host_without_loop_devices_is_refused_before_anything_changes() {
     let cluster = prepared(LabOptions::unique("volume-refused"));
     let first = cluster.node(0);
@@ -767,6 +781,7 @@ fn a_host_without_loop_devices_is_refused_before_anything_changes() {
 
 /// The page's project has run before, on the first node alone, and its user is not root.
 #[test]
+#[ignore = "needs the lab"]
 fn the_pages_work_on_debian_13() {
     let cluster =
         Cluster::formed_in(lab_of(Debian::Trixie, "volume-pages").nodes(3).with_volatile_disks()).unwrap();

@@ -28,6 +28,7 @@ fn active_on(cluster: &Cluster, name: &str, nodes: &[usize]) -> usize {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_service_follows_its_address_after_a_power_cut_and_others_stay_apart() {
     let cluster = Cluster::formed("with", 3).unwrap();
     cluster.install_noted().unwrap();

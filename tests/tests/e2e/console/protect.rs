@@ -131,6 +131,7 @@ fn wait_copied(node: &Node, note: &str) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_project_and_a_database_are_protected_and_survive_a_power_cut() {
     let cluster = prepared("protect");
     let mut console = Console::open(&cluster, 0);
@@ -179,6 +180,7 @@ fn a_project_and_a_database_are_protected_and_survive_a_power_cut() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn protected_services_are_changed_repaired_and_restored() {
     let cluster = prepared("operate");
     let mut console = Console::open(&cluster, 0);
@@ -259,6 +261,7 @@ fn protected_services_are_changed_repaired_and_restored() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_whole_server_is_protected_by_one_wizard_on_debian_13() {
     let mut scene = crate::server::Scene::new("protect-all");
     // With this disk unmounted, there is nothing to exclude.

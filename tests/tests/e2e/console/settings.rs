@@ -27,6 +27,7 @@ fn run(cluster: &Cluster, node: usize, title: &str, answers: &str) -> Console {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn settings_and_members_are_changed_from_the_console() {
     let cluster = &Cluster::formed("wizards", 3).unwrap();
     cluster.vip_add(0, "web", VIP).unwrap();
@@ -66,6 +67,7 @@ fn settings_and_members_are_changed_from_the_console() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_new_target_is_tried_with_the_timeout_of_the_same_form() {
     const SLOW_PAGE: &str = r"mkdir -p /srv/cgi-bin; cd /srv/cgi-bin
         printf '#!/bin/sh\nsleep 4; echo Content-Type: text/plain; echo\n' >slow; chmod +x slow
@@ -85,6 +87,7 @@ fn a_new_target_is_tried_with_the_timeout_of_the_same_form() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_command_a_file_and_a_wizard_refuse_the_same_change_for_the_same_reason() {
     let cluster = &Cluster::formed("verdict", 2).unwrap();
     cluster.vip_add(0, "web", VIP).unwrap();

@@ -41,6 +41,7 @@ fn root_of(node: &Node) -> String {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn settings_change_and_the_package_is_upgraded_while_clients_write() {
     let cluster = &installed(Debian::Bookworm, "pg-settings", |_| {});
     let _logs = Logs(cluster);
@@ -76,6 +77,7 @@ fn settings_change_and_the_package_is_upgraded_while_clients_write() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_backup_is_restored_to_a_point_in_time_after_a_failover() {
     let cluster = &installed(Debian::Bookworm, "pg-backup", |_| {});
     let (_logs, [first, second, _]) = (Logs(cluster), ALL.map(|node| cluster.node(node)));
@@ -103,6 +105,7 @@ fn a_backup_is_restored_to_a_point_in_time_after_a_failover() {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn an_application_behind_ufw_writes_and_reads_and_a_full_disk_is_named() {
     let cluster = &installed(Debian::Bookworm, "pg-app", |lab| {
         for statement in ["create role app login password 'app'", "create database app owner app"] {
@@ -132,6 +135,7 @@ fn an_application_behind_ufw_writes_and_reads_and_a_full_disk_is_named() {
 
 /// As after an upgrade of Debian, which leaves the old programs installed.
 #[test]
+#[ignore = "needs the lab"]
 fn version_15_is_upgraded_to_17_on_debian_13() {
     let cluster = &installed(Debian::Trixie, "pg-major", |lab| {
         for node in lab.nodes() {

@@ -48,6 +48,7 @@ fn drawn() -> Vec<Round> {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn no_acknowledged_write_is_lost_and_no_two_nodes_accept_writes() {
     let cluster =
         play(Debian::Bookworm, &named("planned-move,hung-and-cut-off,raises-limit,blackout-in-batch"));
@@ -80,6 +81,7 @@ fn a_copy_needs_the_locales_of_the_databases(cluster: &Cluster) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn no_write_is_lost_on_debian_13() {
     play(
         Debian::Trixie,
@@ -89,6 +91,7 @@ fn no_write_is_lost_on_debian_13() {
 
 /// `make soak-postgresql`
 #[test]
+#[ignore = "needs the lab"]
 fn no_failure_and_no_administrator_stops_the_database() {
     play(
         Debian::Bookworm,

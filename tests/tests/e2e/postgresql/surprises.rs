@@ -11,6 +11,7 @@ use crate::recipes::on_all;
 const CONFIG: &str = "/etc/postgresql/15/main";
 
 #[test]
+#[ignore = "needs the lab"]
 fn what_voids_the_promise_is_named_and_the_settings_of_a_node_survive_its_rewind() {
     let cluster = &installed(Debian::Bookworm, "pg-warnings", |lab| {
         for setting in ["archive_mode = on", "archive_command = 'test ! -e /srv/fast'"] {
@@ -82,6 +83,7 @@ fn what_voids_the_promise_is_named_and_the_settings_of_a_node_survive_its_rewind
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_second_instance_subscribes_to_the_first_and_a_node_leaves_and_joins() {
     let cluster = &installed(Debian::Bookworm, "pg-two", |lab| {
         sql(lab.node(0), "alter system set wal_level = logical").unwrap();
@@ -128,6 +130,7 @@ fn a_second_instance_subscribes_to_the_first_and_a_node_leaves_and_joins() {
 
 /// The primary's processes hang in their writes, and cannot end.
 #[test]
+#[ignore = "needs the lab"]
 fn a_primary_leaves_a_stalled_disk_and_returns_later() {
     let disk = "/var/lib/postgresql";
     let cluster = &installed(Debian::Bookworm, "pg-stall", |lab| {

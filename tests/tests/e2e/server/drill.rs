@@ -17,6 +17,7 @@ fn protected(label: &str, preparation: &str) -> (Scene, Inbox) {
 }
 
 #[test]
+#[ignore = "needs the lab"]
 fn planned_work_sends_nothing_and_a_power_cut_two_messages_on_debian_13() {
     let (mut scene, inbox) = protected("told", "true");
     scene.wait_for(2, "sfha status | grep 'Not yet proven on node2'");
@@ -83,6 +84,7 @@ const FAULTS: [(&str, &str, &str); 5] = [
 ];
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_drill_finds_five_faults_and_survives_its_client_and_a_power_cut_on_debian_13() {
     let (mut scene, inbox) = protected("drill", PICKY);
     scene.run("sfha service set picky --check http://127.0.0.1:8081/");

@@ -11,6 +11,7 @@ use crate::common::{WEB, stays, vip};
 use crate::recipes::{holder, on_all};
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_cluster_that_is_stopped_upgraded_and_started_keeps_what_it_has_stored() {
     let folder = tempfile::tempdir().unwrap();
     let cluster = old_nodes("upgrade-stopped", folder.path());
@@ -53,6 +54,7 @@ fn a_cluster_that_is_stopped_upgraded_and_started_keeps_what_it_has_stored() {
 const PATHS_GIVEN_UP: Duration = Duration::from_secs(15);
 
 #[test]
+#[ignore = "needs the lab"]
 fn a_node_that_was_left_running_is_never_a_second_holder() {
     let folder = tempfile::tempdir().unwrap();
     let cluster = old_nodes("upgrade-left", folder.path());
