@@ -78,7 +78,9 @@ pub fn wait(dependencies: &[Dependency<'_>], has_served: bool, is_late: bool) ->
             Some(Standing::Pending) => Some(Standing::Pending),
             _ if need.until == Until::Started || *is_met => None,
             None | Some(Standing::Runs) => Some(Standing::Pending),
-            Some(Standing::Troubled(_)) if !(is_late && has_served) => unless_optional(Standing::Pending),
+            Some(Standing::Troubled(ContainerProblem::Restarting)) if !(is_late && has_served) => {
+                unless_optional(Standing::Pending)
+            }
             _ => unless_optional(Standing::Blocked).filter(|_| !has_served),
         }
     };
@@ -129,6 +131,12 @@ mod tests {
             (Healthy, None, false, [Some(Pending), Some(Pending), Some(Pending)]),
             (Healthy, Some(Runs), true, [None, None, None]),
             (Healthy, Some(RESTARTING), false, [Some(Pending), Some(Pending), None]),
+            (
+                Healthy,
+                Some(Standing::Troubled(ContainerProblem::Unhealthy)),
+                false,
+                [Some(Blocked), None, None],
+            ),
             (Healthy, Some(STOPPED), false, [Some(Blocked), None, None]),
             (Completed, Some(Runs), false, [Some(Pending), Some(Pending), Some(Pending)]),
             (Completed, Some(Done), true, [None, None, None]),
