@@ -76,15 +76,17 @@ service-container = { $problem ->
         [stopped] container { $name } was stopped outside sfha
         [removed] container { $name } was removed outside sfha
         [docker-stopped] container { $name } was stopped with Docker
+        [not-in-project] container { $name } would not start after a move
         [waiting] container { $name } waits for another container
         [no-data] container { $name } lacks its files
         [no-image] container { $name } waits for the image that last wrote its files
        *[unhealthy] container { $name } is unhealthy
     }
 service-containers-stopped = to start it, use Docker or “sfha service restart { $name }”
-service-containers-docker-stopped = to start it, run “systemctl start docker” on its node
+service-containers-docker-stopped = it starts again with “systemctl start docker” on its node, but not during maintenance
+service-containers-not-in-project = put its COMPOSE_PROFILES or COMPOSE_FILE into the project's .env and restart the service, or remove the container
 service-containers-no-image = sfha is trying to fetch it; if no node or registry has it, load the image that “sfha service logs { $name }” names, or restore a snapshot of another version
-service-containers-removed = if the project is gone for good, run “sfha service remove { $name }”
+service-containers-removed = to bring it back, use Compose; if the project is gone for good, run “sfha service remove { $name }”
 project-no-symlink = this path has to be a symbolic link to
 project-data-elsewhere = this folder is not replicated; sfha service set --local-data starts without its files, which are on
 project-no-docker = Docker does not answer

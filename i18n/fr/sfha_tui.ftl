@@ -78,15 +78,17 @@ service-container = { $problem ->
         [stopped] conteneur { $name } arrêté en dehors de sfha
         [removed] conteneur { $name } supprimé en dehors de sfha
         [docker-stopped] conteneur { $name } arrêté avec Docker
+        [not-in-project] conteneur { $name } absent après une bascule
         [waiting] conteneur { $name } en attente d’un autre conteneur
         [no-data] conteneur { $name } privé de ses fichiers
         [no-image] conteneur { $name } en attente de l’image qui a écrit ses fichiers en dernier
        *[unhealthy] contrôle de santé du conteneur { $name } en échec
     }
 service-containers-stopped = pour le démarrer, utilisez Docker ou « sfha service restart { $name } »
-service-containers-docker-stopped = pour le démarrer, lancez « systemctl start docker » sur son nœud
+service-containers-docker-stopped = il redémarre avec « systemctl start docker » sur son nœud, sauf en maintenance
+service-containers-not-in-project = mettez COMPOSE_PROFILES ou COMPOSE_FILE dans le .env du projet et redémarrez le service, ou supprimez le conteneur
 service-containers-no-image = sfha tente de la récupérer ; si aucun nœud ni registre ne l’a, chargez l’image qu’indique « sfha service logs { $name } », ou restaurez un instantané d’une autre version
-service-containers-removed = si le projet est abandonné, lancez « sfha service remove { $name } »
+service-containers-removed = pour le recréer, utilisez Compose ; si le projet est abandonné, lancez « sfha service remove { $name } »
 project-no-symlink = ce chemin doit être un lien symbolique vers
 project-data-elsewhere = ce dossier n’est pas répliqué ; sfha service set --local-data démarre sans ses fichiers, qui sont sur
 project-no-docker = Docker ne répond pas

@@ -5,6 +5,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
 use std::time::Duration;
 
+use nix::sys::signal::Signal;
 use reqwest::Method;
 use reqwest::header::CONTENT_TYPE;
 use serde::Deserialize;
@@ -125,6 +126,7 @@ struct Config {
     #[serde(default)]
     healthcheck: Value,
     shell: Option<Vec<String>>,
+    stop_signal: Option<String>,
     #[serde(default)]
     image: String,
     #[serde(default)]
@@ -209,6 +211,20 @@ impl Container {
         self.label(FOLDER_LABEL)
     }
 
+    /// The names of its Docker volumes.
+    pub fn volumes(&self) -> impl Iterator<Item = &String> {
+        self.mounts.iter().flatten().filter_map(|it| it.name.as_ref())
+    }
+
+    /// The signal with which Docker stops it.
+    pub fn stop_signal(&self) -> Signal {
+        let name = self.config.stop_signal.as_deref().unwrap_or_default().to_uppercase();
+        let by_number = name.parse::<i32>().ok().and_then(|it| it.try_into().ok());
+        by_number
+            .or_else(|| format!("SIG{}", name.trim_start_matches("SIG")).parse().ok())
+            .unwrap_or(Signal::SIGTERM)
+    }
+
     /// The volume that it has at a path.
     pub fn volume_at(&self, target: &str) -> Option<&Mounted> {
         self.mounts
@@ -282,6 +298,10 @@ impl Listed {
     pub fn is_running(&self) -> bool {
         self.state == "running"
     }
+
+    pub fn has_exited(&self) -> bool {
+        self.state == "exited"
+    }
 }
 
 /// As [`containers_of_name`].
@@ -289,10 +309,23 @@ pub async fn list_of_name(project: &str) -> io::Result<Vec<Listed>> {
     listed(format!("{PROJECT_LABEL}={project}")).await
 }
 
+/// The containers of `compose run` in the projects of that name, the newest first.
+pub async fn list_of_one_offs(project: &str) -> io::Result<Vec<Listed>> {
+    with_labels(&[format!("{PROJECT_LABEL}={project}"), "com.docker.compose.oneoff=True".to_owned()]).await
+}
+
 async fn listed(label: String) -> io::Result<Vec<Listed>> {
-    let labels = [label, "com.docker.compose.oneoff=False".to_owned()];
+    with_labels(&[label, "com.docker.compose.oneoff=False".to_owned()]).await
+}
+
+async fn with_labels(labels: &[String]) -> io::Result<Vec<Listed>> {
     let path = format!("/containers/json?all=1&filters={}", escaped(&json!({"label": labels}).to_string()));
     Ok(get(&path).await?.unwrap_or_default())
+}
+
+/// With or without a project.
+pub async fn containers_with_label(label: String) -> io::Result<Vec<Container>> {
+    inspected(with_labels(&[label]).await?).await
 }
 
 async fn labelled(label: String) -> io::Result<Vec<Container>> {
@@ -394,6 +427,19 @@ pub async fn create_volume(description: &Value) -> io::Result<()> {
 /// Removes a stopped container. Its volumes stay.
 pub async fn remove(id: &str) -> io::Result<()> {
     call(Method::DELETE, &format!("/containers/{id}"), "", CHANGE_TIMEOUT).await.map(drop)
+}
+
+/// Creates a container from its `description`, and starts it.
+pub async fn run(name: &str, description: &Value) -> io::Result<()> {
+    let path = format!("/containers/create?name={name}");
+    let created = call(Method::POST, &path, &description.to_string(), CHANGE_TIMEOUT).await?;
+    created.ok_or_else(|| io::Error::other("no such image"))?;
+    start(name).await
+}
+
+/// Its volumes stay.
+pub async fn kill_and_remove(id: &str) -> io::Result<()> {
+    call(Method::DELETE, &format!("/containers/{id}?force=1"), "", CHANGE_TIMEOUT).await.map(drop)
 }
 
 /// Removes the networks of a project on which no container runs.

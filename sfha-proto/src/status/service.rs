@@ -141,6 +141,8 @@ crate::code::codes! {
         Removed = "removed",
         /// It has ended because its owner or a tool has stopped Docker. It starts again with Docker.
         DockerStopped = "docker-stopped",
+        /// It runs, but the project's files alone do not start it, as after `--profile`. A move leaves it out.
+        NotInProject = "not-in-project",
         /// It waits for a container that it depends on.
         Waiting = "waiting",
         /// It waits for a folder or a Docker volume whose files are not on this node.

@@ -142,24 +142,10 @@ impl Scene {
     }
 
     fn a_prune_costs_a_waiting_container_no_file(&self) {
-        let marks = "/var/lib/docker/volumes/photos_marks/_data/a";
-        let links = "/var/lib/sfha-volumes/photos/live/sfha-awaited/photos_marks";
-        let is_so = |script: &str| self.wait(script, || self.0.node(1).sh(script).is_ok());
-        is_so(&format!("test -e {links}"));
+        let keeper = "/usr/bin/docker ps --filter volume=photos_marks | grep sfha-keeps";
+        self.wait("a keeper", || self.0.node(1).sh(keeper).is_ok());
         self.run(1, "docker system prune --volumes --force");
-        is_so(&format!("grep marked {marks} && test -e {links}"));
-
-        // The files are also there for a start that follows the prune.
-        self.run(
-            1,
-            &format!("sfha service stop photos --yes; docker volume prune --force; test ! -e {marks}"),
-        );
-        self.run(1, "touch /media/usb/.sfha-accept; sfha service start photos || true");
-        self.wait_running(1, "browser extra monitor player uploader", "wiki");
-        self.says(1, "docker exec photos_browser_1 busybox cat /marks/a", "marked");
-        is_so(&format!("test ! -e {links}"));
-        self.run(1, "rm /media/usb/.sfha-accept; sfha service restart photos || true");
-        self.wait_running(1, "extra monitor player uploader", "browser wiki");
+        self.says(1, "cat /var/lib/docker/volumes/photos_marks/_data/a", "marked");
     }
 
     fn the_owner_starts_a_container_without_its_data(&self) {

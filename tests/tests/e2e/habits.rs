@@ -107,13 +107,14 @@ impl Home {
     /// Waits until the other server has all that the holder has written to a project's volume so far.
     fn wait_copied(&self, name: &str) {
         let mark = format!("mark-{}", sfha_tests::cluster::now());
-        self.run(&format!("touch /srv/{name}/data/{mark}"));
-        let snapshots = format!("/var/lib/sfha-volumes/{name}/snapshots");
-        // The snapshot that has the mark is complete once a second one has begun to arrive.
-        self.wait_for(
-            1 - self.holder,
-            &format!("test $(ls {snapshots}/*/srv/{name}/data/{mark} | wc -l) -gt 1"),
+        let count = format!(
+            "test $(ls /var/lib/sfha-volumes/{name}/snapshots/*/srv/{name}/data/{mark} | wc -l) -gt 1"
         );
+        // The snapshot that has the mark is complete once a second one has begun to arrive.
+        self.wait("the copy", || {
+            self.server.run(self.holder, &format!("touch /srv/{name}/data/{mark}")).unwrap();
+            self.server.run(1 - self.holder, &count).is_ok()
+        });
     }
 
     fn cut_power(&mut self) {
@@ -408,4 +409,94 @@ fn one_broken_container_stops_no_other_on_debian_13() {
     home.wait("the copy", || home.service("site").is_some_and(|it| it.ready_on.len() == 2));
     home.run("sfha service remove site || true");
     home.wait("the site without sfha", || home.service("site").is_none() && home.runs("web"));
+}
+
+const UNUSED: &str = r#"
+project site <<END
+web: {$app, container_name: web, ports: ['80:80'], volumes: ['./data:/data', 'pages:/kept']}
+loop: {image: base, container_name: loop, restart: always, init: true, volumes: ['rows:/kept'], command: sh -c 'test ! -e /kept/crash && busybox sleep 1d'}
+extra: {image: base, container_name: extra, init: true, command: busybox sleep 1d, profiles: [more]}
+END
+sed -i '1i volumes: {pages: {}, rows: {}, later: {}}' compose.yaml
+docker compose up --detach
+for it in web loop; do docker exec $it sh -c 'echo kept >/kept/note'; done
+"#;
+
+const PRUNE: &str = "docker system prune --force --volumes; docker volume prune --force --all";
+
+/// Counts the containers that keep Docker volumes in use.
+const KEEPERS: &str = "$(docker ps --quiet --filter label=sfha.keeps | wc -l)";
+
+#[test]
+#[ignore = "needs the lab"]
+fn a_container_that_is_down_keeps_its_volumes_and_its_image_on_debian_13() {
+    let mut home = Home::new("unused", UNUSED);
+    home.run("sfha status --wait 2m");
+    a_prune_follows_a_restart_of_docker_and_a_crash(&home);
+    a_profile_that_would_stay_behind_is_named(&home);
+    a_prune_of_the_idle_server_spares_what_has_stayed_there(&mut home);
+    a_stopped_container_waits_for_the_image_of_its_migration(&mut home);
+}
+
+fn a_prune_follows_a_restart_of_docker_and_a_crash(home: &Home) {
+    let ids = || home.run("docker inspect --format '{{.Id}}' web loop");
+    let before = ids();
+    home.run(&format!("systemctl restart docker; {PRUNE}"));
+    assert_eq!(ids(), before);
+
+    let rows = home.run("docker volume inspect --format '{{.Mountpoint}}' site_rows").trim().to_owned();
+    home.run(&format!("touch {rows}/crash; kill -KILL $(docker inspect --format '{{{{.State.Pid}}}}' loop)"));
+    home.wait_for(home.holder, &format!("test {KEEPERS} = 1"));
+    home.wait_for(home.holder, &format!("({PRUNE}) | grep {}", before.lines().nth(1).unwrap()));
+    home.run(&format!("rm {rows}/crash"));
+    home.wait("the new container", || home.runs("loop"));
+    home.wait_problems("site", &[]);
+    assert_eq!(home.run("for it in web loop; do docker exec $it cat /kept/note; done"), "kept\nkept\n");
+    home.wait_for(home.holder, &format!("test {KEEPERS} = 0"));
+    home.has_no_failure();
+}
+
+fn a_profile_that_would_stay_behind_is_named(home: &Home) {
+    home.run("cd /srv/site; docker compose --profile more up --detach extra");
+    home.wait_problems("site", &["extra not-in-project"]);
+    home.run("docker rm --force extra");
+    home.wait_problems("site", &[]);
+}
+
+fn a_prune_of_the_idle_server_spares_what_has_stayed_there(home: &mut Home) {
+    let late = "late: {image: base, container_name: late, init: true, command: busybox sleep 1d, volumes: [later:/kept]}";
+    home.run(&format!("cd /srv/site; echo '  {late}' >>compose.yaml; sfha service restart site"));
+    home.run("docker exec late sh -c 'echo kept >/kept/note'");
+    let first = home.holder;
+    home.wait_for(first, r#"grep '"has_files": *true' /var/lib/sfha/project-data.json"#);
+    home.move_all();
+    home.wait_problems("site", &["late no-data"]);
+    home.wait_for(first, &format!("test {KEEPERS} = 1"));
+    home.run_on(first, PRUNE);
+    home.move_all();
+    home.wait_problems("site", &[]);
+    assert_eq!(home.run("docker exec late cat /kept/note"), "kept\n");
+    home.wait_for(first, &format!("test {KEEPERS} = 0"));
+    home.run("sfha service set site --local-data --yes; sfha status --wait 2m");
+}
+
+fn a_stopped_container_waits_for_the_image_of_its_migration(home: &mut Home) {
+    let other = 1 - home.holder;
+    home.run_on(other, "systemctl mask --now docker.socket docker");
+    home.run("docker stop web; sh /root/tools publish 2; cd /srv/site; docker compose run --rm -T web busybox sleep 2");
+    home.wait_for(
+        other,
+        "grep '\"has_lasted\":true' /var/lib/sfha-volumes/site/snapshots/*/sfha-containers.json",
+    );
+    home.wait_copied("site");
+    home.server.cluster.node(home.holder).sync_disk().unwrap();
+    home.run_on(other, "pkill -STOP -x sfhad; systemctl unmask docker.socket docker");
+    home.cut_power();
+    home.run("pkill -CONT -x sfhad");
+    home.wait_problems("site", &["web no-image"]);
+    home.run("! docker start web");
+    home.boot_the_other();
+    home.wait_problems("site", &["web stopped"]);
+    home.wait_for(home.holder, "docker start web");
+    assert_eq!(home.run("docker exec web cat /version"), "2\n");
 }

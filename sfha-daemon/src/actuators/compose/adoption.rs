@@ -37,6 +37,8 @@ pub struct Book {
     real_folder: String,
     /// The IDs of the containers of earlier runs.
     old: BTreeSet<String>,
+    /// The IDs of the other containers that have been listed.
+    known: BTreeSet<String>,
     /// The restart policies that adopted containers came with, by their IDs.
     pub policies: BTreeMap<String, Policy>,
     groups: BTreeSet<String>,
@@ -53,6 +55,7 @@ impl Book {
             names: BTreeMap::new(),
             real_folder: mounts::resolved(&project.folder),
             old: old.iter().map(|it| it.id.clone()).collect(),
+            known: BTreeSet::new(),
             policies: BTreeMap::new(),
             groups: BTreeSet::new(),
         }
@@ -92,14 +95,17 @@ impl Book {
             self.names.contains_key(it.service())
                 || [&*self.project.folder, &self.real_folder].contains(&it.folder())
         });
+        // A migration by `compose run` writes the files of a service that is down.
+        let mut one_offs = docker::list_of_one_offs(&self.record.project).await?;
+        one_offs.retain(|it| !it.has_exited() && self.names.contains_key(it.service()));
         let mut seen = BTreeSet::new();
-        for container in &listed {
-            if (container.is_running() || !self.old.contains(&container.id))
-                && seen.insert(container.service())
-            {
+        for container in listed.iter().chain(&one_offs) {
+            let is_new = !self.old.contains(&container.id) && self.known.insert(container.id.clone());
+            if (container.is_running() || is_new) && seen.insert(container.service()) {
                 self.record_image(container).await?;
             }
         }
+        self.known.retain(|id| listed.iter().chain(&one_offs).any(|it| it.id == *id));
         self.save().await;
         let mut all = Vec::new();
         for Listed { id, .. } in &listed {

@@ -173,12 +173,6 @@ pub fn replicated_volume<'a>(name: &str, replicated: &'a [String]) -> Option<&'a
     replicated.iter().find(|it| it.ends_with(&format!("/volumes/{name}/_data")))
 }
 
-/// The replicated folders of the Docker volumes of a service.
-pub fn replicated_volumes(model: &Model, service: &str, replicated: &[String]) -> Vec<String> {
-    let keys = list(&model.service(service)["volumes"]).filter_map(|it| Mount::read(it)?.source);
-    keys.filter_map(|key| replicated_volume(&model.volume_name(key), replicated).cloned()).collect()
-}
-
 /// Whether a folder has no entry, or cannot be read.
 pub async fn is_empty(folder: String) -> bool {
     let has_entry = || fs::read_dir(folder).is_ok_and(|mut it| it.next().is_some());

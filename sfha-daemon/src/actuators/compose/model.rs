@@ -247,6 +247,13 @@ impl Model {
         self.document["volumes"][name] = serde_json::json!({"external": true, "name": name});
     }
 
+    /// Whether a service has a folder or a named volume at that path, or may borrow one.
+    pub fn has_source_for(&self, service: &str, target: &str) -> bool {
+        let mut mounts = list(&self.service(service)["volumes"]).filter_map(Mount::read);
+        mounts.any(|it| it.source.is_some() && Path::new(it.target) == Path::new(target))
+            || !self.service(service)["volumes_from"].is_null()
+    }
+
     /// Finds a key that makes Compose start something outside the control group of its service, as `SERVICE.KEY`.
     pub fn unconfinable_key(&self) -> Option<String> {
         let mut all = self.services().flat_map(|(name, it)| UNCONFINABLE.map(|key| (name, key, &it[key])));

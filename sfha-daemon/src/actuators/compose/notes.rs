@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use sfha_drivers::volume::is_docker_stopped;
 use sfha_proto::status::{ClusterStatus, ContainerProblem};
 use tokio::sync::watch;
 use tracing::warn;
@@ -46,6 +47,8 @@ pub enum Note {
     Approved,
     /// Where the project has its unreplicated data, for [the rule](super::absence) that keeps it from starting without.
     Book,
+    /// The Docker volumes that its [keeper](super::keeper) has.
+    Keeper,
     /// Why the last run has failed.
     Failure,
 }
@@ -138,6 +141,25 @@ impl Project {
         self.notes().join(format!("{note:?}.json").to_lowercase())
     }
 
+    /// A stop of Docker leaves this file beside the notes `Version` and `Keeper`. Docker's next start waits for it to go
+    /// (`assets/systemd/docker.conf`).
+    fn wait_file(&self, note: Note) -> PathBuf {
+        self.file_of(note).with_added_extension("wait")
+    }
+
+    /// Whether Docker has been stopped since the containers of that note last ran.
+    pub(super) fn holds_docker(&self, note: Note) -> bool {
+        self.wait_file(note).exists()
+    }
+
+    /// Says that these containers are back.
+    pub(super) fn release_docker(&self, note: Note) {
+        if !is_docker_stopped() {
+            // Fails if there is none.
+            let _ = fs::remove_file(self.wait_file(note));
+        }
+    }
+
     pub(super) fn noted<T: DeserializeOwned>(&self, note: Note) -> Option<T> {
         serde_json::from_slice(&fs::read(self.file_of(note)).ok()?).ok()
     }
@@ -152,7 +174,8 @@ impl Project {
     }
 
     pub(super) fn forget(&self, note: Note) {
-        // Fails if there is none.
+        // Each fails if there is none.
         let _ = fs::remove_file(self.file_of(note));
+        let _ = fs::remove_file(self.wait_file(note));
     }
 }

@@ -63,6 +63,8 @@ struct Watcher {
     places: Places,
     /// Kept while Docker answers, until the next read.
     info: Option<Info>,
+    /// Since when the project has not been running here, although no operator has stopped it.
+    absent_since: Option<Instant>,
 }
 
 /// Runs until the event loop has ended. `wanted` has what other nodes run.
@@ -86,6 +88,7 @@ pub async fn watch_projects(
                 books: books.clone(),
                 places: Places::default(),
                 info: None,
+                absent_since: None,
             };
             let mut watcher = earlier.remove(&service.unit).unwrap_or_else(new);
             let lack = watcher.look(name, service, &state, versions.get(name), &mut found, &mut needs).await;
@@ -99,6 +102,7 @@ pub async fn watch_projects(
             watchers.insert(service.unit.clone(), watcher);
         }
         for removed in earlier.values() {
+            removed.project.provide_keeper(BTreeSet::new()).await;
             removed.project.forget(Note::Model);
             removed.project.forget(Note::Networks);
             removed.project.forget(Note::Wanted);
@@ -128,12 +132,15 @@ fn started_projects(state: &ClusterState) -> Vec<&String> {
     state.services.iter().filter(|(_, it)| is_started(it)).map(|(name, _)| name).collect()
 }
 
-/// Returns when a project has started or stopped, so that the other nodes soon learn where its data is.
+/// Returns when a project has started or stopped, so that the other nodes soon learn where its data is. It also returns
+/// when the problems of its containers have changed, so that their volumes soon get a keeper.
 async fn watch_containers(state: &ClusterState, started: &[&String], findings: &watch::Sender<Findings>) {
     while started_projects(state) == started {
         tokio::time::sleep(CONTAINER_INTERVAL).await;
         let now = reports(state);
-        findings.send_if_modified(|it| std::mem::replace(&mut it.reports, now) != it.reports);
+        if findings.send_if_modified(|it| std::mem::replace(&mut it.reports, now) != it.reports) {
+            break;
+        }
     }
 }
 
@@ -157,6 +164,7 @@ impl Watcher {
             return Err(error);
         }
         if wanted.or(self.project.running_version().as_ref()).is_some_and(|it| it.is_removed) {
+            self.project.provide_keeper(BTreeSet::new()).await;
             return Ok(None);
         }
         self.refresh().await;
@@ -192,10 +200,24 @@ impl Watcher {
         let (replicated, excluded, follows) = (&files.replicated, &service.exclude, files.volume.is_some());
         let stores = data::stores(model, info, replicated).await?;
         let containers = docker::containers_of_name(model.name()).await?;
-        let running = containers.iter().filter(|it| it.state.running).map(|it| it.service()).collect();
+        let running =
+            BTreeSet::from_iter(containers.iter().filter(|it| it.state.running).map(|it| it.service()));
         self.places.read(model, info, &stores, &containers).await?;
         let absent =
             self.places.watch(&self.books, &terms, project.running_version().is_some(), &running).await;
+        let is_busy = |it: &str| {
+            state.stopped.contains(it) || state.operations.get(it).is_some_and(|it| it.end.is_none())
+        };
+        let is_absent = project.running_version().is_none()
+            && !is_busy(name)
+            && !files.volume.as_deref().is_some_and(is_busy);
+        self.absent_since = is_absent.then(|| self.absent_since.unwrap_or_else(Instant::now));
+        let needs_keeper =
+            project.needs_keeper(&running, self.absent_since.map(|it| it.elapsed()).unwrap_or_default());
+        let is_primary = self.books.is_primary(state, &files);
+        project
+            .provide_keeper(self.places.current_volumes(&self.books, &terms, is_primary, needs_keeper))
+            .await;
         let left = data::left_behind(&stores, replicated, excluded);
         if !service.local_data && !left.is_empty() {
             found.local_data.insert(name.to_owned(), left);

@@ -6,6 +6,8 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, anyhow, bail};
 use futures_util::future::join_all;
+use nix::sys::signal::kill;
+use nix::unistd::Pid;
 use sd_notify::NotifyState;
 use sfha_drivers::volume::is_docker_stopped;
 use sfha_proto::status::ProjectFailure;
@@ -26,7 +28,7 @@ use super::{KILL_INTERVAL, Project, Version, data, plan, reason, unreplicated, v
 use crate::io::cgroups;
 use crate::io::docker::{self, Container, Info};
 
-mod awaited;
+mod dormant;
 mod launch;
 mod owner;
 mod recall;
@@ -157,9 +159,9 @@ impl Project {
             served: BTreeSet::new(),
             old,
             slots: BTreeMap::new(),
+            dormant: BTreeMap::new(),
             watched: Vec::new(),
             owner: owner::Traces::default(),
-            keeping: None,
             logged: BTreeSet::new(),
             passed: self.noted(Note::Passed).unwrap_or_default(),
             report: Report::default(),
@@ -203,9 +205,9 @@ struct Run<'a> {
     old: Vec<Container>,
     /// By service.
     slots: BTreeMap<String, Slot>,
+    dormant: BTreeMap<String, dormant::Dormant>,
     watched: Vec<Watched>,
     owner: owner::Traces,
-    keeping: Option<awaited::Keeping>,
     /// The missing images that the log has named.
     logged: BTreeSet<String>,
     passed: BTreeSet<String>,
@@ -232,7 +234,13 @@ impl Run<'_> {
     /// The containers are not removed: that would delete their files, and lose their anonymous volumes.
     async fn stop(&self) -> Result<()> {
         if is_docker_stopped() {
-            // Docker may still be stopping them.
+            // With `live-restore`, they still run.
+            for Watched { container, .. } in
+                self.watched.iter().filter(|it| it.container.state.running && !it.has_ended())
+            {
+                // Fails if it has just ended.
+                let _ = kill(Pid::from_raw(container.state.pid.cast_signed()), container.stop_signal());
+            }
             while self.project.has_processes() {
                 sleep(WATCH_INTERVAL).await;
             }

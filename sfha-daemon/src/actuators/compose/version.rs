@@ -77,9 +77,10 @@ impl Version {
     }
 }
 
-/// Of two images with one name, the newer one counts: it may meet the files of both.
+/// Of two images with one name, the newer one counts: it may meet the files of both. That of a removed container counts,
+/// too, because its owner may bring it back on another node.
 fn images_of(record: &Record, info: &Info) -> BTreeMap<String, Image> {
-    let mut all = Vec::from_iter(record.needed_images().map(|it| (it.name.clone(), it.image.clone())));
+    let mut all = Vec::from_iter(record.images.values().map(|it| (it.name.clone(), it.image.clone())));
     all.sort_by_key(|(_, image)| image.built);
     if info.uses_containerd_store() {
         all.iter_mut().for_each(|(_, it)| it.bytes = it.bytes.saturating_mul(COMPRESSION));

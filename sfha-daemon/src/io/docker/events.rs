@@ -39,13 +39,59 @@ impl Container {
     /// Whether a client of Docker has stopped or killed the container since its last start. A Docker that shuts down
     /// does that, too, but accepts no connection meanwhile, and its successor has forgotten it.
     pub async fn was_asked_to_stop(&self) -> io::Result<bool> {
-        let filter = json!({"container": [self.id], "event": ["kill", "stop"]}).to_string();
+        let stops = |it: &Value| {
+            !HARMLESS_SIGNALS.iter().any(|signal| it["Actor"]["Attributes"]["signal"] == *signal)
+        };
+        Ok(self
+            .since_start(&json!({"container": [self.id], "event": ["kill", "stop"]}))
+            .await?
+            .iter()
+            .any(stops))
+    }
+
+    /// Whether a prune has removed this container. `None` while that is not known: Docker reports a prune at its end.
+    pub async fn was_pruned(&self) -> io::Result<Option<bool>> {
+        let filter = json!({"type": ["container", "network"], "event": ["destroy", "prune"]});
+        Ok(is_pruned(&self.id, &self.since_start(&filter).await?))
+    }
+
+    async fn since_start(&self, filter: &Value) -> io::Result<Vec<Value>> {
         let [since, until] = [self.state.started_at.parse().unwrap_or_default(), Timestamp::now()]
             .map(|it: Timestamp| format!("{}.{:09}", it.as_second().max(0), it.subsec_nanosecond()));
-        let path = format!("/events?since={since}&until={until}&filters={}", escaped(&filter));
+        let path = format!("/events?since={since}&until={until}&filters={}", escaped(&filter.to_string()));
         let events = call(Method::GET, &path, "", ANSWER_TIMEOUT).await?.unwrap_or_default();
-        let stops =
-            |it: Value| !HARMLESS_SIGNALS.iter().any(|signal| it["Actor"]["Attributes"]["signal"] == *signal);
-        Ok(events.lines().flat_map(serde_json::from_str).any(stops))
+        Ok(events.lines().flat_map(serde_json::from_str).collect())
+    }
+}
+
+/// A prune removes containers, and then reports itself. `compose down` goes on with the project's network instead.
+fn is_pruned(id: &str, events: &[Value]) -> Option<bool> {
+    let mut later = events.iter().skip_while(|it| it["Actor"]["ID"] != id);
+    later
+        .find(|it| it["Type"] != "container" || it["Action"] != "destroy")
+        .map(|it| it["Type"] == "container")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_removal_that_ends_in_a_prune_is_one() {
+        for (story, expected) in [
+            (
+                "container:destroy:own container:destroy:other container:prune: network:destroy:net",
+                Some(true),
+            ),
+            ("container:destroy:own network:destroy:net container:prune:", Some(false)),
+            ("container:prune: container:destroy:own container:destroy:other", None),
+            ("container:prune:", None),
+        ] {
+            let event = |text: &str| {
+                let parts = Vec::from_iter(text.split(':'));
+                json!({"Type": parts[0], "Action": parts[1], "Actor": {"ID": parts[2]}})
+            };
+            assert_eq!(is_pruned("own", &Vec::from_iter(story.split(' ').map(event))), expected, "{story}");
+        }
     }
 }

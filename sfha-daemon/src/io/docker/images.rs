@@ -177,6 +177,16 @@ pub async fn pull(digest: &str) -> io::Result<()> {
         .map(drop)
 }
 
+/// Makes an image without any file, unless there is one of that name.
+pub async fn provide_empty(name: &str) -> io::Result<()> {
+    if inspect(name).await?.is_none() {
+        // Two blocks of zeros end a tar archive.
+        let path = format!("/images/create?fromSrc=-&repo={}", escaped(name));
+        call(Method::POST, &path, &"\0".repeat(1024), CHANGE_TIMEOUT).await?;
+    }
+    Ok(())
+}
+
 /// Fails unless Docker can create a container from the image.
 /// Docker may list an image whose layers it could not unpack.
 pub async fn prove(id: &str) -> io::Result<()> {

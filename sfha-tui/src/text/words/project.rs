@@ -34,6 +34,8 @@ pub fn remedy(service: &ServiceStatus) -> Option<String> {
         Some(t!("service-containers-docker-stopped"))
     } else if has(ContainerProblem::NoImage) {
         Some(t!("service-containers-no-image", name = name))
+    } else if has(ContainerProblem::NotInProject) {
+        Some(t!("service-containers-not-in-project"))
     } else if has(ContainerProblem::Stopped) {
         Some(t!("service-containers-stopped", name = name))
     } else {

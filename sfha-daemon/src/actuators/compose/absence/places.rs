@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep};
 use super::super::Project;
 use super::super::data::{self, Store};
 use super::super::model::Model;
-use super::super::mounts::{Mount, Storage, is_inside, list};
+use super::super::mounts::{self, Mount, Storage, is_inside, list};
 use super::super::notes::Note;
 use super::books::{Books, Terms};
 use super::sight::Looks;
@@ -192,6 +192,34 @@ impl Places {
         all.retain(|_, it| it.kind != Kind::Folder || data::may_hold_data(&it.path, &info.docker_root_dir));
         (self.all, self.docker_root) = (all, info.docker_root_dir.clone());
         Ok(())
+    }
+
+    /// The Docker volumes whose newest files are on this node, as far as the Compose services that mount them `count`.
+    /// Those that are replicated are here while this node `is_primary` and has mounted them.
+    pub fn current_volumes(
+        &self,
+        books: &Books,
+        terms: &Terms,
+        is_primary: bool,
+        count: impl Fn(&BTreeSet<String>) -> bool,
+    ) -> BTreeSet<String> {
+        let book = books.of(&terms.unit);
+        let is_mounted = |folder| {
+            mounts::on_host().iter().any(|it| it.is_of_volume && Path::new(folder).starts_with(&it.point))
+        };
+        let current = |(key, place): (&String, &Place)| {
+            let name = Path::new(&place.path).parent()?.file_name()?.to_str()?;
+            let is_current = match data::replicated_volume(name, &terms.replicated) {
+                Some(folder) => is_primary && is_mounted(folder),
+                None => book.last.get(key).is_some_and(|it| it.node == terms.me && it.has_files),
+            };
+            is_current.then(|| name.to_owned())
+        };
+        self.all
+            .iter()
+            .filter(|(_, it)| it.kind != Kind::Folder && count(&it.services))
+            .filter_map(current)
+            .collect()
     }
 
     fn of(&self, service: Option<&str>) -> impl Iterator<Item = (&String, &Place)> {

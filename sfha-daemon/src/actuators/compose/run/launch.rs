@@ -12,11 +12,10 @@ use tracing::{info, warn};
 
 use super::super::record::{Choice, Offer, Ran};
 use super::super::standing::{self, Dependency, Standing};
-use super::super::supervision::Observation;
 use super::super::{local_image, plan, reason};
 use super::Run;
-use crate::io::docker::Container;
 use crate::io::docker::images::{self, Image};
+use crate::io::docker::{self, Container};
 
 /// How often a service that lacks its data or its image looks for them.
 pub const LACK_INTERVAL: Duration = Duration::from_secs(1);
@@ -34,6 +33,8 @@ pub enum Slot {
     Stopped,
     /// Its containers are watched. Without any, its owner has removed them.
     Launched,
+    /// Its container has gone at that time, while sfha was to restart it. Unless a prune has taken it, its owner has.
+    Vanished(Box<Container>, Instant),
     /// It needs no container: it has no replicas, or it was a job that has ended.
     Empty,
 }
@@ -41,6 +42,10 @@ pub enum Slot {
 impl Slot {
     pub fn pending() -> Self {
         Self::Waiting(Standing::Pending, Instant::now())
+    }
+
+    fn lacking(problem: ContainerProblem) -> Self {
+        Self::Waiting(Standing::Lacking(problem), Instant::now() + LACK_INTERVAL)
     }
 }
 
@@ -51,7 +56,7 @@ impl Run<'_> {
         if !self.slots.values().any(is_due) {
             return Ok(false);
         }
-        let (model, mut batch) = (self.prepared.written.clone(), Vec::new());
+        let (model, mut batch, mut to_pull) = (self.prepared.written.clone(), Vec::new(), Vec::new());
         for service in plan::layers(&model).concat() {
             if !self.slots.get(service).is_some_and(is_due) {
                 continue;
@@ -68,21 +73,31 @@ impl Run<'_> {
                 }
                 dependencies.push(Dependency { need, standing, is_met });
             }
-            let lacking = |problem| Slot::Waiting(Standing::Lacking(problem), Instant::now() + LACK_INTERVAL);
             let slot = match standing::wait(&dependencies, self.served.contains(service), self.is_late()) {
                 Some(standing) => Slot::Waiting(standing, Instant::now()),
                 None if !self.owner.without_data.contains(service) && self.lacks(service).await => {
-                    lacking(ContainerProblem::NoData)
+                    Slot::lacking(ContainerProblem::NoData)
                 }
-                None if !self.provide_image(service).await.context(ProjectFailure::NoDocker)? => {
-                    lacking(ContainerProblem::NoImage)
+                None if local_image(&model.image_of(service))
+                    .await
+                    .context(ProjectFailure::NoDocker)?
+                    .is_none() =>
+                {
+                    to_pull.push(service);
+                    continue;
                 }
                 None => {
-                    batch.push(service);
+                    batch.extend(self.admit(service).await?);
                     continue;
                 }
             };
             self.slots.insert(service.to_owned(), slot);
+        }
+        // A registry may hang, so what has its image starts first.
+        if batch.is_empty() {
+            for service in to_pull {
+                batch.extend(self.admit(service).await?);
+            }
         }
         if batch.is_empty() {
             return Ok(false);
@@ -94,9 +109,19 @@ impl Run<'_> {
         Ok(true)
     }
 
+    /// Returns the service if it has the image that its files may meet, and lets it wait otherwise.
+    async fn admit<'a>(&mut self, service: &'a str) -> Result<Option<&'a str>> {
+        let has_image = self.provide_image(service).await.context(ProjectFailure::NoDocker)?;
+        if !has_image {
+            self.slots.insert(service.to_owned(), Slot::lacking(ContainerProblem::NoImage));
+        }
+        Ok(has_image.then_some(service))
+    }
+
     /// Returns the services that have not started, and may not be to blame.
     async fn up<'a>(&mut self, services: &[&'a str]) -> Result<Vec<&'a str>> {
         let before = self.containers().await?;
+        self.hand_on_volumes(services, &before).await.context(ProjectFailure::NoDocker)?;
         let options = std::mem::take(&mut self.options);
         let outcome = async {
             self.replace_other_images(services, &before).await?;
@@ -138,9 +163,25 @@ impl Run<'_> {
         Ok(untried)
     }
 
+    /// Compose hands the anonymous volumes of a container on to the next one, but not if a prune has removed it.
+    pub(super) async fn hand_on_volumes(&mut self, services: &[&str], all: &[Container]) -> io::Result<()> {
+        for service in services.iter().filter(|service| all.iter().all(|it| it.service() != **service)) {
+            let gone = self.old.iter().find(|it| it.service() == *service);
+            for mount in gone.into_iter().flat_map(|it| it.mounts.iter().flatten()) {
+                if let Some(name) = &mount.name
+                    && !self.prepared.model.has_source_for(service, &mount.destination)
+                    && docker::volume(name).await?.is_some()
+                {
+                    self.prepared.model.name_volume(service, &mount.destination, name);
+                }
+            }
+        }
+        Ok(())
+    }
+
     /// Replaces the containers that have another image than the one that their service is to start with. Compose goes
     /// by a label, and an updater copies that label to a container with a new image.
-    async fn replace_other_images(&self, services: &[&str], all: &[Container]) -> Result<()> {
+    pub(super) async fn replace_other_images(&self, services: &[&str], all: &[Container]) -> Result<()> {
         let images = self.book.lock().await.record.images.clone();
         let has_other =
             |it: &&Container| images.get(it.service()).is_some_and(|ran| ran.image.id != it.image);
@@ -153,26 +194,6 @@ impl Run<'_> {
         self.prepared.model.run(&self.parent, &[&replace[..], &stale].concat()).await
     }
 
-    /// Creates the containers of the services that stay stopped, so that `docker start` gets the right image.
-    pub(super) async fn create_stopped(&mut self) -> Result<()> {
-        let stopped = self.slots.iter().filter(|(_, it)| matches!(it, Slot::Stopped));
-        let Some(service) = stopped.map(|(it, _)| it.clone()).next() else { return Ok(()) };
-        let has_image = self.provide_image(&service).await.context(ProjectFailure::NoDocker)?;
-        let create = async || {
-            self.replace_other_images(&[&service], &self.containers().await?).await?;
-            self.prepared.model.run(&self.parent, &["up", "--no-start", "--no-deps", &service]).await
-        };
-        if has_image && let Err(error) = create().await {
-            let reason = reason::without_secrets(&error.to_string(), &self.prepared.model);
-            warn!(service, reason, "cannot create a container that stays stopped");
-        }
-        self.slots.insert(service.clone(), Slot::Launched);
-        for container in self.containers().await?.into_iter().filter(|it| it.service() == service) {
-            self.watch(container).await.observe(Observation::StoppedByOwner);
-        }
-        Ok(())
-    }
-
     /// Pulls ahead of the start, to see the image first: a registry that has withdrawn a version gives an older one.
     async fn pull(&self, service: &str) {
         if self.prepared.written.service(service)["build"].is_null() {
@@ -183,7 +204,7 @@ impl Run<'_> {
 
     /// Makes Compose use the image that the service's files may meet, and records it. Returns false if this node
     /// lacks that image.
-    async fn provide_image(&mut self, service: &str) -> io::Result<bool> {
+    pub(super) async fn provide_image(&mut self, service: &str) -> io::Result<bool> {
         let (name, is_asked) = (self.prepared.written.image_of(service), self.asked.is_some());
         let ran = self.book.lock().await.record.images.get(service).cloned();
         let mut named = local_image(&name).await?;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::Result;
 use sfha_drivers::volume::note_project_again;
 use tokio::time::Instant;
-use tracing::warn;
+use tracing::{info, warn};
 
 use super::super::data::{self, Fresh};
 use super::super::model::Model;
@@ -16,6 +16,7 @@ use super::super::standing::Standing;
 use super::super::supervision::{Life, Policy};
 use super::super::{boot_id, reason};
 use super::Run;
+use super::dormant::Dormant;
 use super::launch::Slot;
 use crate::io::docker::{self, Container, Health, Info};
 
@@ -27,6 +28,9 @@ const FIRST_CHECK_TIME: Duration = Duration::from_secs(35);
 
 /// A container that is down for longer is not just being replaced.
 const REPLACEMENT_MS: i64 = 10_000;
+
+/// How long a prune may go on after it has removed a container.
+const PRUNE_TIME: Duration = Duration::from_secs(10);
 
 /// What the owner has done lately.
 #[derive(Default)]
@@ -70,6 +74,11 @@ impl Traces {
         self.has_run_compose |= !is_confined && !self.hashes.contains(container.config_hash());
         self.changed = Some(Instant::now());
         self.notice_start();
+    }
+
+    /// Whether the project has been read since the owner's last change.
+    pub fn is_done(&self) -> bool {
+        self.changed.is_none()
     }
 
     pub fn has_started_within(&self, time: Duration) -> bool {
@@ -139,6 +148,26 @@ impl Run<'_> {
         }
     }
 
+    /// Docker spares a container that it is about to restart, but a prune takes one that sfha is about to restart. It is
+    /// then created again.
+    pub(super) async fn settle_vanished(&mut self) {
+        for slot in self.slots.values_mut() {
+            let Slot::Vanished(container, since) = slot else { continue };
+            match container.was_pruned().await.ok().flatten() {
+                Some(true) => {
+                    info!(
+                        service = container.service(),
+                        "a prune has removed a container between two of its runs"
+                    );
+                    self.old.insert(0, (**container).clone());
+                    *slot = Slot::pending();
+                }
+                None if since.elapsed() < PRUNE_TIME => {}
+                Some(false) | None => *slot = Slot::Launched,
+            }
+        }
+    }
+
     async fn read_again(&mut self) -> Result<()> {
         if std::mem::take(&mut self.owner.has_run_compose)
             && let Ok(model) = self.project.read_model().await
@@ -159,7 +188,10 @@ impl Run<'_> {
             for watched in self.watched.extract_if(.., |it| is_touched(&it.container)) {
                 let slot = match watched.supervision.life {
                     Life::Running { .. } | Life::Pausing { .. } => Slot::pending(),
-                    Life::Stopped => Slot::Stopped,
+                    Life::Stopped => {
+                        self.dormant.insert(watched.container.service().to_owned(), Dormant::new());
+                        Slot::Stopped
+                    }
                     Life::Ended { .. } => Slot::Empty,
                 };
                 let service = watched.container.service().to_owned();

@@ -12,6 +12,7 @@ use super::super::notes::{Note, Settings};
 use super::super::record::{Ran, Record};
 use super::super::{Project, Version, boot_id, local_image, mounts};
 use super::Run;
+use super::dormant::Dormant;
 use super::launch::Slot;
 use crate::storage::files;
 
@@ -98,6 +99,7 @@ impl Run<'_> {
                 .filter(|it| it.holds(&boot, entry["restart"] == "always", self.asked));
             let slot = stop
                 .map_or_else(Slot::pending, |it| if it.is_removed { Slot::Launched } else { Slot::Stopped });
+            self.dormant.extend(stop.map(|_| (service.clone(), Dormant::new())));
             self.slots.insert(service.clone(), slot);
         }
         if self.slots.is_empty() {

@@ -29,29 +29,40 @@ impl Run<'_> {
         }
     }
 
-    /// In maintenance, and while Docker is stopped, it only watches.
-    async fn look_once(&mut self, has_changed: bool) -> Result<()> {
-        for watched in self.watched.iter_mut().filter(|it| it.has_ended() && is_docker_stopped()) {
+    /// Docker stops the containers as it ends. One that has lost its `live-restore` does so as it starts.
+    fn notice_ends_with_docker(&mut self) -> bool {
+        let is_restarting = is_docker_stopped() || self.project.holds_docker(Note::Version);
+        for watched in self.watched.iter_mut().filter(|it| is_restarting && it.has_ended()) {
             watched.observe(Observation::EndedWithDocker);
         }
+        is_restarting
+    }
+
+    /// In maintenance, and while Docker is stopped, it only watches.
+    async fn look_once(&mut self, has_changed: bool) -> Result<()> {
+        let awaits_docker = self.notice_ends_with_docker();
         let may_act = !(self.is_ready && (self.project.is_maintained() || is_docker_stopped()));
         let has_ended = self.watched.iter().any(Watched::has_ended);
-        if has_changed || has_ended {
+        let mut has_answer = false;
+        if has_changed || has_ended || awaits_docker {
             let followed = async { self.follow(self.containers().await?).await }.await;
+            has_answer = followed.is_ok();
             // Containers that run need no answer from Docker.
             if has_ended && may_act {
                 followed?;
             }
         }
         self.watched.iter_mut().for_each(|it| it.observe(Observation::Runs));
-        self.refill_volumes().await;
         if may_act {
             self.follow_owner().await;
+            self.settle_vanished().await;
             while self.launch().await? {}
             self.judge()?;
             self.restart_due().await?;
         }
-        self.keep_volumes();
+        if awaits_docker && has_answer {
+            self.project.release_docker(Note::Version);
+        }
         self.record_stops().await;
         self.report();
         let is_starting = self.slots.keys().any(|it| self.standing(it) == Standing::Pending);
@@ -63,7 +74,7 @@ impl Run<'_> {
             }
         }
         if self.is_ready && may_act {
-            self.create_stopped().await?;
+            self.tend_dormant().await?;
         }
         Ok(())
     }
@@ -94,11 +105,18 @@ impl Run<'_> {
 
     /// Takes `all` containers that the project has now.
     pub(super) async fn follow(&mut self, all: Vec<Container>) -> Result<()> {
+        self.notice_ends_with_docker();
         let is_gone = |watched: &mut Watched| !all.iter().any(|it| it.id == watched.container.id);
         for Watched { container, supervision, .. } in Vec::from_iter(self.watched.extract_if(.., is_gone)) {
             // A prune removes jobs that have ended. They still run at the next start.
+            let service = container.service().to_owned();
             if matches!(supervision.life, Life::Ended { .. }) {
-                self.slots.insert(container.service().to_owned(), Slot::Empty);
+                self.slots.insert(service, Slot::Empty);
+            } else if supervision.life != Life::Stopped
+                && all.iter().all(|it| it.service() != service)
+                && !container.was_asked_to_stop().await.unwrap_or(true)
+            {
+                self.slots.insert(service, Slot::Vanished(Box::new(container), Instant::now()));
             }
             self.owner.notice_removal();
         }
@@ -143,7 +161,11 @@ impl Run<'_> {
             own().filter(|it| !is_replaced(&it.container)).map(|it| it.supervision.standing(Instant::now()));
         match (self.slots.get(service), worst.max_by_key(Standing::weight)) {
             (Some(Slot::Waiting(standing, _)), _) => standing.clone(),
+            _ if self.dormant.get(service).is_some_and(|it| it.lacks_image) => {
+                Standing::Lacking(ContainerProblem::NoImage)
+            }
             (Some(Slot::Stopped), _) => Standing::Left(ContainerProblem::Stopped),
+            (Some(Slot::Vanished(..)), _) => Standing::Troubled(ContainerProblem::Restarting),
             (_, Some(Standing::Runs)) if own().any(|it| it.misses_data) => {
                 Standing::Lacking(ContainerProblem::NoData)
             }
@@ -184,7 +206,13 @@ impl Run<'_> {
     }
 
     fn report(&mut self) {
-        let problems = self.slots.keys().filter_map(|it| Some((it.clone(), self.standing(it).problem()?)));
+        let problem = |service: &str| match self.standing(service) {
+            Standing::Runs if !self.prepared.written.has_service(service) && self.owner.is_done() => {
+                Some(ContainerProblem::NotInProject)
+            }
+            standing => standing.problem(),
+        };
+        let problems = self.slots.keys().filter_map(|it| Some((it.clone(), problem(it)?)));
         let mut report = Report { problems: problems.collect(), is_with_owner: false };
         report.is_with_owner = report.problems.values().any(ContainerProblem::is_meant)
             || self.owner.has_started_within(self.settings.start_timeout);
