@@ -110,9 +110,11 @@ fn streams_and_layouts_work_on_linux_6_12() {
     pass_storage_tests("6.12");
 }
 
-/// Runs the drivers' storage tests in a guest with a kernel of `series`. Their program is built beside this one.
+/// Runs the drivers' storage tests in a guest with a kernel of `series`. Cargo builds their program with this one.
 fn pass_storage_tests(series: &str) {
-    let all = std::fs::read_dir(std::env::current_exe().unwrap().with_file_name("")).unwrap().flatten();
+    let entries = |folder: std::path::PathBuf| std::fs::read_dir(folder).into_iter().flatten().flatten();
+    let builds = entries(sfha_tests::cluster::target_folder().join("debug/build/sfha-drivers"));
+    let all = builds.flat_map(|it| entries(it.path().join("out")));
     let built = all.filter(|it| {
         it.file_name().to_str().is_some_and(|it| it.starts_with("storage-") && !it.contains('.'))
     });
