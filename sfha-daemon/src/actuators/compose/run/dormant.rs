@@ -9,7 +9,7 @@ use tracing::warn;
 use super::super::supervision::Observation;
 use super::super::{local_image, reason};
 use super::Run;
-use super::launch::{LACK_INTERVAL, Slot};
+use super::launch::{LACK_INTERVAL, LONGEST_RETRY, Slot, Supply};
 use crate::io::docker;
 
 /// A service that does not have that image yet.
@@ -40,17 +40,18 @@ impl Run<'_> {
         if !is_stopped && local_image(&name).await.context(ProjectFailure::NoDocker)?.is_none() {
             return Ok(());
         }
-        if !self.provide_image(&service).await.context(ProjectFailure::NoDocker)? {
-            // The container that an earlier run has left on this node has an older image.
-            for stale in
-                self.containers().await?.iter().filter(|it| it.service() == service && !it.state.running)
-            {
-                docker::remove(&stale.id).await.context(ProjectFailure::NoDocker)?;
-            }
-            self.dormant.insert(service, Dormant { due: Instant::now() + LACK_INTERVAL, lacks_image: true });
-        } else if is_stopped {
-            self.create_stopped(service).await?;
+        let pause = match self.provide_image(&service).await.context(ProjectFailure::NoDocker)? {
+            Supply::Ready if is_stopped => return self.create_stopped(service).await,
+            Supply::Ready => return Ok(()),
+            Supply::Awaited => LACK_INTERVAL,
+            Supply::Unpulled(_) => LONGEST_RETRY,
+        };
+        // The container that an earlier run has left on this node has an older image.
+        for stale in self.containers().await?.iter().filter(|it| it.service() == service && !it.state.running)
+        {
+            docker::remove(&stale.id).await.context(ProjectFailure::NoDocker)?;
         }
+        self.dormant.insert(service, Dormant { due: Instant::now() + pause, lacks_image: true });
         Ok(())
     }
 

@@ -22,7 +22,7 @@ pub const LACK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The pause after a start that Docker has refused is as long as the project has run, within these limits.
 const SHORTEST_RETRY: Duration = Duration::from_secs(10);
-const LONGEST_RETRY: Duration = Duration::from_secs(120);
+pub const LONGEST_RETRY: Duration = Duration::from_secs(120);
 
 /// What a run has done about a Compose service.
 #[derive(Debug, Clone)]
@@ -37,6 +37,14 @@ pub enum Slot {
     Vanished(Box<Container>, Instant),
     /// It needs no container: it has no replicas, or it was a job that has ended.
     Empty,
+}
+
+/// Whether this node has the image that the files of a service may meet.
+pub enum Supply {
+    Ready,
+    /// It has to come from another node, or by its digest.
+    Awaited,
+    Unpulled(anyhow::Error),
 }
 
 impl Slot {
@@ -111,11 +119,20 @@ impl Run<'_> {
 
     /// Returns the service if it has the image that its files may meet, and lets it wait otherwise.
     async fn admit<'a>(&mut self, service: &'a str) -> Result<Option<&'a str>> {
-        let has_image = self.provide_image(service).await.context(ProjectFailure::NoDocker)?;
-        if !has_image {
-            self.slots.insert(service.to_owned(), Slot::lacking(ContainerProblem::NoImage));
-        }
-        Ok(has_image.then_some(service))
+        let slot = match self.provide_image(service).await.context(ProjectFailure::NoDocker)? {
+            Supply::Ready => return Ok(Some(service)),
+            Supply::Awaited => Slot::lacking(ContainerProblem::NoImage),
+            Supply::Unpulled(error) => self.refused(service, &error),
+        };
+        self.slots.insert(service.to_owned(), slot);
+        Ok(None)
+    }
+
+    fn refused(&self, service: &str, error: &anyhow::Error) -> Slot {
+        let reason = reason::without_secrets(&format!("{error:#}"), &self.prepared.model);
+        warn!(service, reason, "a container does not start");
+        let retry = Instant::now() + self.begun.elapsed().clamp(SHORTEST_RETRY, LONGEST_RETRY);
+        Slot::Waiting(Standing::Broken(ContainerProblem::NotStarted, reason), retry)
     }
 
     /// Returns the services that have not started, and may not be to blame.
@@ -142,12 +159,7 @@ impl Run<'_> {
                     untried.push(*service);
                     continue;
                 }
-                Err(error) => {
-                    let reason = reason::without_secrets(&format!("{error:#}"), &self.prepared.model);
-                    warn!(service, reason, "a container does not start");
-                    let retry = Instant::now() + self.begun.elapsed().clamp(SHORTEST_RETRY, LONGEST_RETRY);
-                    Slot::Waiting(Standing::Broken(ContainerProblem::NotStarted, reason), retry)
-                }
+                Err(error) => self.refused(service, error),
                 Ok(()) if own.is_empty() => Slot::Empty,
                 Ok(()) => Slot::Launched,
             };
@@ -166,7 +178,9 @@ impl Run<'_> {
     /// Compose hands the anonymous volumes of a container on to the next one, but not if a prune has removed it.
     pub(super) async fn hand_on_volumes(&mut self, services: &[&str], all: &[Container]) -> io::Result<()> {
         for service in services.iter().filter(|service| all.iter().all(|it| it.service() != **service)) {
-            let gone = self.old.iter().find(|it| it.service() == *service);
+            let mut earlier = self.old.iter().filter(|it| it.service() == *service);
+            // Several replicas cannot share one volume.
+            let gone = earlier.next().filter(|last| earlier.all(|it| it.number() == last.number()));
             for mount in gone.into_iter().flat_map(|it| it.mounts.iter().flatten()) {
                 if let Some(name) = &mount.name
                     && !self.prepared.model.has_source_for(service, &mount.destination)
@@ -194,17 +208,8 @@ impl Run<'_> {
         self.prepared.model.run(&self.parent, &[&replace[..], &stale].concat()).await
     }
 
-    /// Pulls ahead of the start, to see the image first: a registry that has withdrawn a version gives an older one.
-    async fn pull(&self, service: &str) {
-        if self.prepared.written.service(service)["build"].is_null() {
-            // The start meets the same error, and reports it.
-            let _ = self.prepared.model.run(&self.parent, &["pull", "--quiet", service]).await;
-        }
-    }
-
-    /// Makes Compose use the image that the service's files may meet, and records it. Returns false if this node
-    /// lacks that image.
-    pub(super) async fn provide_image(&mut self, service: &str) -> io::Result<bool> {
+    /// Makes Compose use the image that the service's files may meet, and records it.
+    pub(super) async fn provide_image(&mut self, service: &str) -> io::Result<Supply> {
         let (name, is_asked) = (self.prepared.written.image_of(service), self.asked.is_some());
         let ran = self.book.lock().await.record.images.get(service).cloned();
         let mut named = local_image(&name).await?;
@@ -214,8 +219,12 @@ impl Run<'_> {
             None => None,
         };
         let missing = Offer { name: &name, named: None, has_last: last.is_some(), is_asked };
-        if named.is_none() && ran.as_ref().is_some_and(|it| it.choose(&missing) == Choice::Named) {
-            self.pull(service).await;
+        let is_pulled = named.is_none() && self.prepared.written.service(service)["build"].is_null();
+        // The image is seen before it starts: a registry that has withdrawn a version gives an older one.
+        if is_pulled && ran.as_ref().is_some_and(|it| it.choose(&missing) == Choice::Named) {
+            if let Err(error) = self.prepared.model.run(&self.parent, &["pull", "--quiet", service]).await {
+                return Ok(Supply::Unpulled(error));
+            }
             named = local_image(&name).await?;
         }
         let (offer, mut book) = (Offer { named: named.as_ref(), ..missing }, self.book.lock().await);
@@ -233,7 +242,7 @@ impl Run<'_> {
                             "waiting for the image that has last written the files"
                         );
                     }
-                    return Ok(false);
+                    return Ok(Supply::Awaited);
                 };
                 info!(service, name, id = image.id, "starting the image that has last written the files");
                 let is_shared = record.images.values().any(|it| it.name == name && !it.image.is_same(&image))
@@ -253,6 +262,6 @@ impl Run<'_> {
         };
         record.images.extend(next.map(|it| (service.to_owned(), it)));
         book.save().await;
-        Ok(true)
+        Ok(Supply::Ready)
     }
 }
