@@ -184,7 +184,12 @@ fn a_stop_of_docker_stays_a_stop(home: &Home) {
         home.wait_problems("site", &[]);
         home.wait_served();
     }
-    home.run("systemctl restart docker; sfha status --wait 2m");
+    // A Docker that has lost its `live-restore` stops the containers as it starts.
+    for edit in [r#"s/^{/{"live-restore":true,/"#, r#"s/"live-restore":true,//"#] {
+        home.run(&format!("sed -i '{edit}' /etc/docker/daemon.json; systemctl restart docker"));
+        assert!(home.runs("web") && home.runs("db"), "{}", home.describe());
+    }
+    home.run("sfha status --wait 2m");
     home.has_no_failure();
 }
 

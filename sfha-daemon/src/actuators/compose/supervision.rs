@@ -150,6 +150,11 @@ impl Supervision {
         self.has_passed && self.has_lasted(self.unhealthy_since, now)
     }
 
+    /// The stop that Docker reports of it is then Docker's own.
+    pub fn has_ended_with_docker(&self) -> bool {
+        matches!(self.need, Some(Need::Docker))
+    }
+
     pub fn is_restart_due(&self, now: Instant) -> bool {
         matches!(self.life, Life::Pausing { until } if until <= now) || self.stays_unhealthy(now)
     }

@@ -105,7 +105,7 @@ impl Watched {
             info!(service = self.container.service(), "restarting a container");
             self.is_stopped_by_sfha = true;
             docker::restart(&self.container.id).await
-        } else if self.notice_stop().await? {
+        } else if !self.supervision.has_ended_with_docker() && self.notice_stop().await? {
             // Docker reports a stop a moment after the container's end.
             return Ok(());
         } else {
