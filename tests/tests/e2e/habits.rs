@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use sfha_proto::status::{ServiceState, ServiceStatus};
 use sfha_tests::cluster::MAX_WAIT;
-use sfha_tests::lab::wait_until;
+use sfha_tests::lab::{PLAIN_FOLDER, wait_until};
 use sfha_tests::server::{ADDRESS, Server};
 
 use crate::common::stays;
@@ -469,20 +469,30 @@ fn a_profile_that_would_stay_behind_is_named(home: &Home) {
 }
 
 fn a_prune_of_the_idle_server_spares_what_has_stayed_there(home: &mut Home) {
-    let late = "late: {image: base, container_name: late, init: true, command: busybox sleep 1d, volumes: [later:/kept]}";
+    let late = "late: {image: base, container_name: late, init: true, command: busybox sleep 1d, volumes: [later:/a, /b]}";
     home.run(&format!("cd /srv/site; echo '  {late}' >>compose.yaml; sfha service restart site"));
-    home.run("docker exec late sh -c 'echo kept >/kept/note'");
+    home.run("docker exec late sh -c 'echo a >/a/note; echo b >/b/note'");
     let first = home.holder;
-    home.wait_for(first, r#"grep '"has_files": *true' /var/lib/sfha/project-data.json"#);
-    home.move_all();
+    home.wait_for(first, "test $(docker inspect $(docker ps --quiet --filter label=sfha.keeps) | grep -c 'Destination.*/volumes/') = 2");
+    home.wait_for(
+        first,
+        r#"test $(grep -o '"has_files": *true' /var/lib/sfha/project-data.json | wc -l) = 2"#,
+    );
+    home.wait_copied("site");
+    home.run(&format!("systemctl mask sfha; sync -f {PLAIN_FOLDER}"));
+    home.server.cluster.node(first).sync_disk().unwrap();
+    home.cut_power();
     home.wait_problems("site", &["late no-data"]);
-    home.wait_for(first, &format!("test {KEEPERS} = 1"));
-    home.run_on(first, PRUNE);
-    home.move_all();
+
+    // The prune comes before sfha does.
+    home.server.cluster.node(first).boot().unwrap();
+    home.run_on(first, &format!("{PRUNE}; ! docker inspect late"));
+    home.run_on(first, "systemctl unmask sfha; systemctl start sfha");
+    home.holder = first;
     home.wait_problems("site", &[]);
-    assert_eq!(home.run("docker exec late cat /kept/note"), "kept\n");
-    home.wait_for(first, &format!("test {KEEPERS} = 0"));
+    assert_eq!(home.run("docker exec late cat /a/note /b/note"), "a\nb\n");
     home.run("sfha service set site --local-data --yes; sfha status --wait 2m");
+    home.wait_for(first, &format!("test {KEEPERS} = 0"));
 }
 
 fn a_stopped_container_waits_for_the_image_of_its_migration(home: &mut Home) {

@@ -16,6 +16,9 @@ const SOCKET: &str = "/run/docker.sock";
 /// Exists while Docker's owner has stopped it (`assets/systemd/docker.conf`).
 pub const DOCKER_STOPPED: &str = "/run/sfha/docker-stopped";
 
+/// Marks the idle containers by which sfha keeps Docker volumes from a prune. They never look at the files.
+pub const KEEPER_LABEL: &str = "sfha.keeps";
+
 const QUERY_TIMEOUT: Duration = Duration::from_secs(20);
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(180);
 
@@ -119,7 +122,9 @@ fn listed(command: &[&str]) -> Result<Vec<Container>> {
             Err(_) if list()? != ids => return listed(command),
             described => described?,
         };
-    Ok(described.lines().map(serde_json::from_str).collect::<Result<_, _>>()?)
+    let mut all: Vec<Container> = described.lines().map(serde_json::from_str).collect::<Result<_, _>>()?;
+    all.retain(|it| it.labels[KEEPER_LABEL].is_null());
+    Ok(all)
 }
 
 /// Creates the Docker volume whose data is at `path`, if that is such a path. Otherwise Docker would create it at

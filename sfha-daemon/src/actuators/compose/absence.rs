@@ -16,7 +16,7 @@ mod sight;
 mod tests;
 
 pub use books::{Books, Shared};
-pub use places::Places;
+pub use places::{Places, Volume};
 
 /// What a place contains.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -82,6 +82,8 @@ pub struct Book {
     last: BTreeMap<String, Seen>,
     /// Where each place was when this node last had it. Other nodes ignore this.
     sites: BTreeMap<String, Site>,
+    /// The folder of each anonymous volume that is not replicated. Other nodes ignore this, too.
+    anonymous: BTreeMap<String, String>,
 }
 
 /// What a project's settings say about a place.

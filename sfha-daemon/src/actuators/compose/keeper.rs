@@ -1,7 +1,7 @@
 //! Keeps a prune from the Docker volumes of containers that sfha has down.
 //!
 //! On a plain server, such a container would run, or Docker itself would be restarting it. Here Docker sees none, and
-//! takes its volumes for unused. An idle container therefore has them meanwhile.
+//! takes its volumes for unused. An idle container therefore has them meanwhile. Docker starts it again by itself.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -9,97 +9,116 @@ use std::path::Path;
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use sfha_drivers::volume::KEEPER_LABEL;
 use sfha_proto::status::ContainerProblem;
 use tracing::{info, warn};
 
 use super::Project;
+use super::absence::Volume;
 use super::notes::{Note, Report};
 use crate::io::docker::{self, images};
 
 /// A move or a restart is over by then, so neither gets a keeper.
 const PASSING: Duration = Duration::from_secs(5);
 
-/// Its value is the slice of the project.
-const LABEL: &str = "sfha.keeps";
+/// By then, a container that keeps ending has ended once since the start of its project.
+const SETTLED: Duration = Duration::from_secs(10);
 
 /// An image without any file. The keeper runs the node's own `sleep`, from these folders.
 const IMAGE: &str = "sfha-keeper";
 const PROGRAM_FOLDERS: [&str; 4] = ["/bin", "/lib", "/lib64", "/usr"];
 
+/// What a project does on this node, and for how long it has done so.
+#[derive(Debug, Clone, Copy)]
+pub enum Presence {
+    Runs(Duration),
+    /// It has failed, is starting, or runs on another node.
+    Absent(Duration),
+    /// An operator has stopped it, or an operation works on it.
+    LeftAlone,
+}
+
 /// A Docker volume of a project, whose newest files are on this node.
 #[derive(Debug)]
 struct Case<'a> {
-    has_running_container: bool,
+    /// No other node and no snapshot has its files, and a move leaves it behind.
+    is_only_copy: bool,
+    is_kept: bool,
     /// The problems of the containers that mount it.
     problems: Vec<&'a ContainerProblem>,
-    /// For how long the project has not been running here, although no operator has stopped it.
-    absence: Duration,
+    presence: Presence,
 }
 
 impl Case<'_> {
-    /// What the owner has stopped or removed is as unused as on a plain server, and so is a job that has ended.
+    /// An only copy is kept in advance: after a power cut, a prune can come before sfha does. Any other volume is as
+    /// unused as on a plain server once its owner has stopped its container, or its job has ended.
     fn needs_keeper(&self) -> bool {
-        use ContainerProblem::{DockerStopped, Restarting};
-        // A container that keeps ending runs for moments.
+        use ContainerProblem::{DockerStopped, Removed, Restarting};
         let is_held_down =
             |it: &&ContainerProblem| it.has_not_started() || matches!(it, Restarting | DockerStopped);
-        self.problems.iter().any(is_held_down) || (!self.has_running_container && self.absence >= PASSING)
+        match self.presence {
+            _ if self.problems.iter().any(is_held_down) => true,
+            _ if self.problems.contains(&&Removed) => false,
+            Presence::LeftAlone => false,
+            _ if self.is_only_copy => true,
+            Presence::Runs(time) => self.is_kept && time < SETTLED,
+            Presence::Absent(time) => self.is_kept || time >= PASSING,
+        }
     }
 }
 
 impl Project {
-    /// Tells whether the Docker volume of some Compose services needs a keeper, while those in `running` have a
-    /// container that runs, and after that `absence` of the project.
-    pub(super) fn needs_keeper(
-        &self,
-        running: &BTreeSet<&str>,
-        absence: Duration,
-    ) -> impl Fn(&BTreeSet<String>) -> bool {
+    /// Tells whether a Docker volume needs a keeper.
+    pub(super) fn needs_keeper(&self, presence: Presence) -> impl Fn(&Volume<'_>) -> bool + use<> {
         let report: Report = self.noted(Note::Report).unwrap_or_default();
-        move |services| {
-            let has_running_container = services.iter().any(|it| running.contains(it.as_str()));
+        let kept: BTreeSet<String> = self.noted(Note::Keeper).unwrap_or_default();
+        move |&Volume { name, services, is_only_copy }| {
             let problems = services.iter().filter_map(|it| report.problems.get(it)).collect();
-            Case { has_running_container, problems, absence }.needs_keeper()
+            Case { is_only_copy, is_kept: kept.contains(name), problems, presence }.needs_keeper()
         }
     }
 
     /// Has one keeper run with exactly these Docker volumes, or none without any.
     pub(super) async fn provide_keeper(&self, volumes: BTreeSet<String>) {
-        let has_work = !volumes.is_empty() || self.noted::<Value>(Note::Keeper).is_some();
-        if has_work && let Err(error) = self.keep(volumes).await {
+        // After a boot, there is no note, but there may be a keeper.
+        let is_without = self.noted::<BTreeSet<String>>(Note::Keeper).is_some_and(|it| it.is_empty());
+        if !(is_without && volumes.is_empty())
+            && let Err(error) = self.keep(volumes).await
+        {
             warn!(project = self.folder, %error, "cannot keep Docker volumes from a prune");
         }
     }
 
     async fn keep(&self, wanted: BTreeSet<String>) -> io::Result<()> {
-        let earlier = docker::containers_with_label(format!("{LABEL}={}", self.slice)).await?;
+        let label = format!("{KEEPER_LABEL}={}", self.slice);
+        let earlier = docker::containers_with_label(label).await.or_else(docker::none_if_stopped)?;
         let mut volumes = BTreeSet::new();
         for name in wanted {
             // Docker would create a missing one.
             volumes.extend(docker::volume(&name).await?.map(|_| name));
         }
-        let fits = |it: &docker::Container| {
-            it.state.running && it.volumes().cloned().collect::<BTreeSet<_>>() == volumes
-        };
+        let fits = |it: &docker::Container| it.volumes().cloned().collect::<BTreeSet<_>>() == volumes;
         let (fitting, others): (Vec<_>, Vec<_>) = earlier.into_iter().partition(fits);
-        if fitting.is_empty() && !volumes.is_empty() {
-            info!(?volumes, "keeping Docker volumes in use while their containers are down");
-            self.note(Note::Keeper, &volumes);
-            images::provide_empty(IMAGE).await?;
-            let name = format!("sfha-keeps-volumes-{}", jiff::Timestamp::now().as_microsecond());
-            docker::run(&name, &self.keeper(&volumes)).await?;
+        match fitting.first() {
+            // A backup that has stopped all containers expects to find each of them again.
+            Some(keeper) if !keeper.state.running => docker::start(&keeper.id).await?,
+            None if !volumes.is_empty() => {
+                info!(?volumes, "keeping Docker volumes in use");
+                images::provide_empty(IMAGE).await?;
+                let name = format!("sfha-keeps-volumes-{}", jiff::Timestamp::now().as_microsecond());
+                docker::run(&name, &self.keeper(&volumes)).await?;
+            }
+            Some(_) | None => {}
         }
         for container in others {
             docker::kill_and_remove(&container.id).await?;
         }
-        if volumes.is_empty() {
-            self.forget(Note::Keeper);
+        if self.noted(Note::Keeper).as_ref() != Some(&volumes) {
+            self.note(Note::Keeper, &volumes);
         }
-        self.release_docker(Note::Keeper);
         Ok(())
     }
 
-    /// It ends with Docker, and leaves nothing behind then.
     fn keeper(&self, volumes: &BTreeSet<String>) -> Value {
         let programs = PROGRAM_FOLDERS.into_iter().filter(|it| Path::new(it).exists());
         let programs =
@@ -113,9 +132,9 @@ impl Project {
             "Entrypoint": ["/bin/sleep", "infinity"],
             "User": "65534",
             "StopSignal": "SIGKILL",
-            "Labels": {LABEL: self.slice, "com.centurylinklabs.watchtower.enable": "false"},
+            "Labels": {KEEPER_LABEL: self.slice, "com.centurylinklabs.watchtower.enable": "false"},
             "HostConfig": {
-                "AutoRemove": true,
+                "RestartPolicy": {"Name": "always"},
                 "NetworkMode": "none",
                 "CapDrop": ["ALL"],
                 "Mounts": Vec::from_iter(programs.chain(volumes)),
@@ -133,28 +152,30 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_volume_has_a_keeper_while_sfha_has_its_container_down_and_never_after_its_owner() {
-        for (problem, has_running_container, seconds_absent, expected) in [
-            (None, true, 0, false),
-            (None, false, 0, false),
-            (Some(Unhealthy), true, 0, false),
-            (Some(Failed), false, 0, false),
-            (Some(Stopped), false, 0, false),
-            (Some(Removed), false, 0, false),
-            (Some(Restarting), true, 0, true),
-            (Some(Restarting), false, 0, true),
-            (Some(DockerStopped), false, 0, true),
-            (Some(Waiting), false, 0, true),
-            (Some(NoData), false, 0, true),
-            (Some(NoImage), false, 0, true),
-            // The project has failed, runs on another node, or is slow to start.
-            (None, false, 4, false),
-            (None, false, 5, true),
-            (None, true, 5, false),
+    fn a_volume_has_a_keeper_while_sfha_has_its_container_down_and_an_only_copy_has_one_in_advance() {
+        let (runs, absent) =
+            (|it| Presence::Runs(Duration::from_secs(it)), |it| Presence::Absent(Duration::from_secs(it)));
+        // The answers are for any volume, for one that has a keeper already, and for an only copy.
+        for (problem, presence, expected) in [
+            (None, runs(9), [false, true, true]),
+            (None, runs(10), [false, false, true]),
+            (Some(Unhealthy), runs(10), [false, false, true]),
+            (Some(Failed), runs(10), [false, false, true]),
+            (Some(Stopped), runs(10), [false, false, true]),
+            (Some(Removed), runs(0), [false; 3]),
+            (Some(Restarting), runs(10), [true; 3]),
+            (Some(DockerStopped), runs(10), [true; 3]),
+            (Some(Waiting), absent(0), [true; 3]),
+            (Some(NoData), runs(10), [true; 3]),
+            (Some(NoImage), runs(10), [true; 3]),
+            (None, absent(4), [false, true, true]),
+            (None, absent(5), [true; 3]),
+            (None, Presence::LeftAlone, [false; 3]),
         ] {
-            let (problems, absence) = (Vec::from_iter(&problem), Duration::from_secs(seconds_absent));
-            let case = Case { has_running_container, problems, absence };
-            assert_eq!(case.needs_keeper(), expected, "{case:?}");
+            let found = [(false, false), (true, false), (false, true)].map(|(is_kept, is_only_copy)| {
+                Case { is_only_copy, is_kept, problems: Vec::from_iter(&problem), presence }.needs_keeper()
+            });
+            assert_eq!(found, expected, "{problem:?} {presence:?}");
         }
     }
 }

@@ -247,11 +247,10 @@ impl Model {
         self.document["volumes"][name] = serde_json::json!({"external": true, "name": name});
     }
 
-    /// Whether a service has a folder or a named volume at that path, or may borrow one.
+    /// Whether a service has a folder or a named volume at that path.
     pub fn has_source_for(&self, service: &str, target: &str) -> bool {
         let mut mounts = list(&self.service(service)["volumes"]).filter_map(Mount::read);
         mounts.any(|it| it.source.is_some() && Path::new(it.target) == Path::new(target))
-            || !self.service(service)["volumes_from"].is_null()
     }
 
     /// Finds a key that makes Compose start something outside the control group of its service, as `SERVICE.KEY`.

@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use sfha_drivers::volume::is_docker_stopped;
 use sfha_proto::status::{ClusterStatus, ContainerProblem};
 use tokio::sync::watch;
 use tracing::warn;
@@ -49,6 +48,9 @@ pub enum Note {
     Book,
     /// The Docker volumes that its [keeper](super::keeper) has.
     Keeper,
+    /// A stop of Docker leaves it while the project runs. Docker's next start waits until the unit has brought the
+    /// containers back, and removed it (`assets/systemd/docker.conf`).
+    Docker,
     /// Why the last run has failed.
     Failure,
 }
@@ -141,23 +143,9 @@ impl Project {
         self.notes().join(format!("{note:?}.json").to_lowercase())
     }
 
-    /// A stop of Docker leaves this file beside the notes `Version` and `Keeper`. Docker's next start waits for it to go
-    /// (`assets/systemd/docker.conf`).
-    fn wait_file(&self, note: Note) -> PathBuf {
-        self.file_of(note).with_added_extension("wait")
-    }
-
-    /// Whether Docker has been stopped since the containers of that note last ran.
-    pub(super) fn holds_docker(&self, note: Note) -> bool {
-        self.wait_file(note).exists()
-    }
-
-    /// Says that these containers are back.
-    pub(super) fn release_docker(&self, note: Note) {
-        if !is_docker_stopped() {
-            // Fails if there is none.
-            let _ = fs::remove_file(self.wait_file(note));
-        }
+    /// Whether Docker has been stopped since the project's containers last ran.
+    pub(super) fn awaits_docker(&self) -> bool {
+        self.file_of(Note::Docker).exists()
     }
 
     pub(super) fn noted<T: DeserializeOwned>(&self, note: Note) -> Option<T> {
@@ -174,8 +162,7 @@ impl Project {
     }
 
     pub(super) fn forget(&self, note: Note) {
-        // Each fails if there is none.
+        // Fails if there is none.
         let _ = fs::remove_file(self.file_of(note));
-        let _ = fs::remove_file(self.wait_file(note));
     }
 }

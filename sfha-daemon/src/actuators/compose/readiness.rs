@@ -14,6 +14,7 @@ use tokio::time::Instant;
 
 use super::absence::{Books, Places};
 use super::inputs::Inputs;
+use super::keeper::Presence;
 use super::model::{Model, Unread};
 use super::notes::{Note, Report};
 use super::obstacles::{Candidate, Lack};
@@ -63,8 +64,8 @@ struct Watcher {
     places: Places,
     /// Kept while Docker answers, until the next read.
     info: Option<Info>,
-    /// Since when the project has not been running here, although no operator has stopped it.
-    absent_since: Option<Instant>,
+    /// Whether the project runs here, and since when that has been so. An operator who leaves it alone resets the time.
+    presence: (bool, Instant),
 }
 
 /// Runs until the event loop has ended. `wanted` has what other nodes run.
@@ -88,7 +89,7 @@ pub async fn watch_projects(
                 books: books.clone(),
                 places: Places::default(),
                 info: None,
-                absent_since: None,
+                presence: (false, Instant::now()),
             };
             let mut watcher = earlier.remove(&service.unit).unwrap_or_else(new);
             let lack = watcher.look(name, service, &state, versions.get(name), &mut found, &mut needs).await;
@@ -103,6 +104,7 @@ pub async fn watch_projects(
         }
         for removed in earlier.values() {
             removed.project.provide_keeper(BTreeSet::new()).await;
+            removed.project.forget(Note::Keeper);
             removed.project.forget(Note::Model);
             removed.project.forget(Note::Networks);
             removed.project.forget(Note::Wanted);
@@ -203,17 +205,20 @@ impl Watcher {
         let running =
             BTreeSet::from_iter(containers.iter().filter(|it| it.state.running).map(|it| it.service()));
         self.places.read(model, info, &stores, &containers).await?;
-        let absent =
-            self.places.watch(&self.books, &terms, project.running_version().is_some(), &running).await;
+        let runs = project.running_version().is_some();
+        let absent = self.places.watch(&self.books, &terms, runs, &running).await;
         let is_busy = |it: &str| {
             state.stopped.contains(it) || state.operations.get(it).is_some_and(|it| it.end.is_none())
         };
-        let is_absent = project.running_version().is_none()
-            && !is_busy(name)
-            && !files.volume.as_deref().is_some_and(is_busy);
-        self.absent_since = is_absent.then(|| self.absent_since.unwrap_or_else(Instant::now));
-        let needs_keeper =
-            project.needs_keeper(&running, self.absent_since.map(|it| it.elapsed()).unwrap_or_default());
+        let is_left_alone = !runs && (is_busy(name) || files.volume.as_deref().is_some_and(is_busy));
+        if self.presence.0 != runs || is_left_alone {
+            self.presence = (runs, Instant::now());
+        }
+        let needs_keeper = project.needs_keeper(match self.presence {
+            _ if is_left_alone => Presence::LeftAlone,
+            (true, since) => Presence::Runs(since.elapsed()),
+            (false, since) => Presence::Absent(since.elapsed()),
+        });
         let is_primary = self.books.is_primary(state, &files);
         project
             .provide_keeper(self.places.current_volumes(&self.books, &terms, is_primary, needs_keeper))

@@ -56,6 +56,7 @@ pub async fn execute(step: Step, unit: &str) -> Result<()> {
     project.end().await?;
     project.forget(Note::Version);
     project.forget(Note::Report);
+    project.forget(Note::Docker);
     match step {
         Step::Run => {
             project.forget(Note::Failure);

@@ -48,7 +48,10 @@ impl Books {
     pub fn shared(state: &ClusterState) -> Shared {
         let noted = |unit: &String| Project::of(unit)?.noted::<(Terms, Book)>(Note::Book);
         let all = state.services.values().filter_map(|it| noted(&it.unit));
-        all.map(|(terms, book)| (terms.unit, Book { sites: BTreeMap::new(), ..book })).collect()
+        all.map(|(terms, book)| {
+            (terms.unit, Book { looked: book.looked, last: book.last, ..Book::default() })
+        })
+        .collect()
     }
 
     /// Takes over what another node knows better.

@@ -37,8 +37,29 @@ struct Place {
     kind: Kind,
     path: String,
     is_written: bool,
+    has_container: bool,
     /// The Compose services that mount it.
     services: BTreeSet<String>,
+}
+
+impl Place {
+    /// An anonymous volume outlasts its container, which a prune removes on a node that is not the holder.
+    fn path_by<'a>(&'a self, key: &str, book: &'a Book) -> &'a str {
+        book.anonymous.get(key).filter(|_| !self.has_container).unwrap_or(&self.path)
+    }
+}
+
+/// A Docker volume of a project.
+pub struct Volume<'a> {
+    pub name: &'a str,
+    /// The Compose services that mount it.
+    pub services: &'a BTreeSet<String>,
+    /// It is written, but neither replicated nor meant to be each node's own.
+    pub is_only_copy: bool,
+}
+
+fn name_of_volume(folder: &str) -> Option<&str> {
+    folder.strip_suffix("/_data")?.rsplit('/').next()
 }
 
 /// A place, and what is there. There is no sight while its disk is slow to answer.
@@ -122,6 +143,15 @@ impl Places {
                     _ => book.learn(&case, is_in_use),
                 }
             }
+            let is_plain = |key: &String| all.iter().any(|it| it.key == *key);
+            book.anonymous.retain(|key, _| is_plain(key));
+            for (key, place) in self
+                .all
+                .iter()
+                .filter(|(key, it)| it.kind == Kind::Anonymous && it.has_container && is_plain(key))
+            {
+                book.anonymous.insert(key.clone(), place.path.clone());
+            }
             book.looked.extend(all.iter().all(|it| it.sight.is_some()).then(|| terms.me.clone()));
         });
         let book = books.of(&terms.unit);
@@ -151,7 +181,14 @@ impl Places {
     ) -> io::Result<()> {
         let mut all = BTreeMap::<String, Place>::new();
         let mut add = |key: &str, kind, path: &str, service: &str, is_written| {
-            let new = || Place { kind, path: path.to_owned(), is_written, services: BTreeSet::new() };
+            let has_container = containers.iter().any(|it| it.service() == service);
+            let new = || Place {
+                kind,
+                path: path.to_owned(),
+                is_written,
+                has_container,
+                services: BTreeSet::new(),
+            };
             let place = all.entry(key.to_owned()).or_insert_with(new);
             place.is_written |= is_written;
             place.services.insert(service.to_owned());
@@ -194,32 +231,45 @@ impl Places {
         Ok(())
     }
 
-    /// The Docker volumes whose newest files are on this node, as far as the Compose services that mount them `count`.
-    /// Those that are replicated are here while this node `is_primary` and has mounted them.
+    /// The names of the Docker volumes that `count`, and whose newest files are on this node. Those that are replicated
+    /// are here while this node `is_primary` and has mounted them.
     pub fn current_volumes(
         &self,
         books: &Books,
         terms: &Terms,
         is_primary: bool,
-        count: impl Fn(&BTreeSet<String>) -> bool,
+        count: impl Fn(&Volume<'_>) -> bool,
     ) -> BTreeSet<String> {
         let book = books.of(&terms.unit);
         let is_mounted = |folder| {
             mounts::on_host().iter().any(|it| it.is_of_volume && Path::new(folder).starts_with(&it.point))
         };
         let current = |(key, place): (&String, &Place)| {
-            let name = Path::new(&place.path).parent()?.file_name()?.to_str()?;
-            let is_current = match data::replicated_volume(name, &terms.replicated) {
+            let replicated = data::replicated_volume(name_of_volume(&place.path)?, &terms.replicated);
+            let path = replicated.map_or_else(|| place.path_by(key, &book), String::as_str);
+            let is_only_copy = replicated.is_none()
+                && place.is_written
+                && !terms.local_data
+                && !is_inside(path, &terms.excluded);
+            let volume = Volume { name: name_of_volume(path)?, services: &place.services, is_only_copy };
+            let is_current = || match replicated {
                 Some(folder) => is_primary && is_mounted(folder),
                 None => book.last.get(key).is_some_and(|it| it.node == terms.me && it.has_files),
             };
-            is_current.then(|| name.to_owned())
+            (count(&volume) && is_current()).then(|| volume.name.to_owned())
         };
-        self.all
-            .iter()
-            .filter(|(_, it)| it.kind != Kind::Folder && count(&it.services))
-            .filter_map(current)
-            .collect()
+        self.all.iter().filter(|(_, it)| it.kind != Kind::Folder).filter_map(current).collect()
+    }
+
+    /// The anonymous volumes that the last container of a Compose service has had on this node, by their paths in it.
+    pub fn last_anonymous(project: &Project, service: &str) -> Vec<(String, String)> {
+        let Some((terms, book)) = project.noted::<(Terms, Book)>(Note::Book) else { return Vec::new() };
+        let own = book.anonymous.iter().filter_map(|(key, path)| {
+            let target = key.strip_prefix(service)?.strip_prefix(':')?;
+            let is_last = book.last.get(key).is_some_and(|it| it.node == terms.me);
+            Some((target.to_owned(), name_of_volume(path).filter(|_| is_last)?.to_owned()))
+        });
+        own.collect()
     }
 
     fn of(&self, service: Option<&str>) -> impl Iterator<Item = (&String, &Place)> {
@@ -236,7 +286,8 @@ impl Places {
             {
                 continue;
             }
-            let (mut sight, inner) = self.looks.at(&place.path).await.map(|it| (it.sight, it.inner)).unzip();
+            let (mut sight, inner) =
+                self.looks.at(place.path_by(&key, book)).await.map(|it| (it.sight, it.inner)).unzip();
             let real = sight.as_ref().map_or(&place.path, |it| &it.site.real);
             let is_data = place.kind != Kind::Folder || data::may_hold_data(real, &self.docker_root);
             if is_inside(real, &terms.replicated) || !is_data {

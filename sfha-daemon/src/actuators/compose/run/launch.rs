@@ -10,6 +10,7 @@ use sfha_proto::status::{ContainerProblem, ProjectFailure};
 use tokio::time::Instant;
 use tracing::{info, warn};
 
+use super::super::absence::Places;
 use super::super::record::{Choice, Offer, Ran};
 use super::super::standing::{self, Dependency, Standing};
 use super::super::{local_image, plan, reason};
@@ -178,15 +179,11 @@ impl Run<'_> {
     /// Compose hands the anonymous volumes of a container on to the next one, but not if a prune has removed it.
     pub(super) async fn hand_on_volumes(&mut self, services: &[&str], all: &[Container]) -> io::Result<()> {
         for service in services.iter().filter(|service| all.iter().all(|it| it.service() != **service)) {
-            let mut earlier = self.old.iter().filter(|it| it.service() == *service);
-            // Several replicas cannot share one volume.
-            let gone = earlier.next().filter(|last| earlier.all(|it| it.number() == last.number()));
-            for mount in gone.into_iter().flat_map(|it| it.mounts.iter().flatten()) {
-                if let Some(name) = &mount.name
-                    && !self.prepared.model.has_source_for(service, &mount.destination)
-                    && docker::volume(name).await?.is_some()
+            for (target, name) in Places::last_anonymous(self.project, service) {
+                if !self.prepared.model.has_source_for(service, &target)
+                    && docker::volume(&name).await?.is_some()
                 {
-                    self.prepared.model.name_volume(service, &mount.destination, name);
+                    self.prepared.model.name_volume(service, &target, &name);
                 }
             }
         }

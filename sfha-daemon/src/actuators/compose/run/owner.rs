@@ -159,7 +159,6 @@ impl Run<'_> {
                         service = container.service(),
                         "a prune has removed a container between two of its runs"
                     );
-                    self.old.insert(0, (**container).clone());
                     *slot = Slot::pending();
                 }
                 None if since.elapsed() < PRUNE_TIME => {}

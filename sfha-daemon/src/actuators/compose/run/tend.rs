@@ -31,7 +31,7 @@ impl Run<'_> {
 
     /// Docker stops the containers as it ends. One that has lost its `live-restore` does so as it starts.
     fn notice_ends_with_docker(&mut self) -> bool {
-        let is_restarting = is_docker_stopped() || self.project.holds_docker(Note::Version);
+        let is_restarting = is_docker_stopped() || self.project.awaits_docker();
         for watched in self.watched.iter_mut().filter(|it| is_restarting && it.has_ended()) {
             watched.observe(Observation::EndedWithDocker);
         }
@@ -60,8 +60,8 @@ impl Run<'_> {
             self.judge()?;
             self.restart_due().await?;
         }
-        if awaits_docker && has_answer {
-            self.project.release_docker(Note::Version);
+        if awaits_docker && has_answer && !is_docker_stopped() {
+            self.project.forget(Note::Docker);
         }
         self.record_stops().await;
         self.report();
