@@ -172,7 +172,7 @@ pub(crate) mod tests {
             (Ok(""), "connection-lost", 45),
             (Err(ErrorCode::NotPermitted), "not-permitted", 0),
         ] {
-            assert_eq!(play(|_| answer.clone()).await, (Err(code.to_owned()), seconds, Vec::new()));
+            assert_eq!(play(|_| answer).await, (Err(code.to_owned()), seconds, Vec::new()));
         }
     }
 

@@ -186,6 +186,8 @@ fn a_stop_of_docker_stays_a_stop(home: &Home) {
     }
     // A Docker that has lost its `live-restore` stops the containers as it starts.
     for edit in [r#"s/^{/{"live-restore":true,/"#, r#"s/"live-restore":true,//"#] {
+        // Docker's unit only allows three starts a minute.
+        home.run("systemctl reset-failed docker");
         home.run(&format!("sed -i '{edit}' /etc/docker/daemon.json; systemctl restart docker"));
         assert!(home.runs("web") && home.runs("db"), "{}", home.describe());
     }
