@@ -11,7 +11,7 @@ use reqwest::header::CONTENT_TYPE;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
-use sfha_drivers::volume::KEEPER_LABEL;
+use sfha_drivers::volume::KEEPER_MARK;
 use sfha_proto::Secret;
 
 use self::http::{request, send, text};
@@ -262,9 +262,8 @@ pub async fn containers_of_all_projects() -> io::Result<Vec<Container>> {
 /// The names of the running containers that neither Compose nor sfha has started.
 pub async fn containers_without_project() -> io::Result<Vec<String>> {
     let all = get::<Vec<Value>>("/containers/json").await?.unwrap_or_default();
-    let others = all
-        .iter()
-        .filter(|it| [FOLDER_LABEL, KEEPER_LABEL].iter().all(|label| it["Labels"][label].is_null()));
+    let others =
+        all.iter().filter(|it| [FOLDER_LABEL, KEEPER_MARK].iter().all(|label| it["Labels"][label].is_null()));
     Ok(others.filter_map(|it| Some(it["Names"][0].as_str()?.trim_start_matches('/').to_owned())).collect())
 }
 

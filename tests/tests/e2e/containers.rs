@@ -85,7 +85,8 @@ pub fn prepared_in(cluster: Cluster, debian: Debian, engine: &str, packages: &[&
 }
 
 pub fn containers(node: &Node, engine: &str) -> usize {
-    node.sh(&format!("/usr/bin/{engine} ps --quiet")).unwrap().lines().count()
+    let names = node.sh(&format!("/usr/bin/{engine} ps --format '{{{{.Names}}}}'")).unwrap();
+    names.lines().filter(|it| !it.starts_with("sfha-keeps-volumes")).count()
 }
 
 /// Waits until the first two nodes agree on what that node lacks for `wiki`.

@@ -16,8 +16,9 @@ const SOCKET: &str = "/run/docker.sock";
 /// Exists while Docker's owner has stopped it (`assets/systemd/docker.conf`).
 pub const DOCKER_STOPPED: &str = "/run/sfha/docker-stopped";
 
-/// Marks the idle containers by which sfha keeps Docker volumes from a prune. They never look at the files.
-pub const KEEPER_LABEL: &str = "sfha.keeps";
+/// A label and a variable of the idle containers by which sfha keeps Docker volumes from a prune. They never look at the
+/// files, so they hold up no import.
+pub const KEEPER_MARK: &str = "sfha.keeps";
 
 const QUERY_TIMEOUT: Duration = Duration::from_secs(20);
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(180);
@@ -123,7 +124,7 @@ fn listed(command: &[&str]) -> Result<Vec<Container>> {
             described => described?,
         };
     let mut all: Vec<Container> = described.lines().map(serde_json::from_str).collect::<Result<_, _>>()?;
-    all.retain(|it| it.labels[KEEPER_LABEL].is_null());
+    all.retain(|it| it.labels[KEEPER_MARK].is_null());
     Ok(all)
 }
 

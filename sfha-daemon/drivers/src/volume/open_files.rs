@@ -11,6 +11,7 @@ use anyhow::{Result, ensure};
 use rustix::fs::{AtFlags, CWD, FileType, StatxFlags, makedev, statx};
 use sfha_proto::replication::DriverProblem;
 
+use super::containers::KEEPER_MARK;
 use super::{folders, tree};
 use crate::plan::volume::state::Handle;
 use crate::system;
@@ -115,7 +116,9 @@ pub fn find(root: &Path) -> Vec<Handle> {
     }
     // Ignore `sfha` itself: the command that waits for an import may have been typed in this folder.
     let is_command = |it: &Handle| it.is_folder && it.read("comm").trim() == "sfha";
-    all.retain(|it| !elsewhere.contains(&it.target) && !is_command(it));
+    let is_keeper =
+        |it: &Handle| it.read("comm").trim() == "sleep" && it.read("environ").contains(KEEPER_MARK);
+    all.retain(|it| !elsewhere.contains(&it.target) && !is_command(it) && !is_keeper(it));
     all
 }
 

@@ -9,7 +9,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use sfha_drivers::volume::KEEPER_LABEL;
+use sfha_drivers::volume::KEEPER_MARK;
 use sfha_proto::status::ContainerProblem;
 use tracing::{info, warn};
 
@@ -90,7 +90,7 @@ impl Project {
     }
 
     async fn keep(&self, wanted: BTreeSet<String>) -> io::Result<()> {
-        let label = format!("{KEEPER_LABEL}={}", self.slice);
+        let label = format!("{KEEPER_MARK}={}", self.slice);
         let earlier = docker::containers_with_label(label).await.or_else(docker::none_if_stopped)?;
         let mut volumes = BTreeSet::new();
         for name in wanted {
@@ -130,9 +130,10 @@ impl Project {
         json!({
             "Image": IMAGE,
             "Entrypoint": ["/bin/sleep", "infinity"],
+            "Env": [format!("{KEEPER_MARK}=1")],
             "User": "65534",
             "StopSignal": "SIGKILL",
-            "Labels": {KEEPER_LABEL: self.slice, "com.centurylinklabs.watchtower.enable": "false"},
+            "Labels": {KEEPER_MARK: self.slice, "com.centurylinklabs.watchtower.enable": "false"},
             "HostConfig": {
                 "RestartPolicy": {"Name": "always"},
                 "NetworkMode": "none",

@@ -64,7 +64,8 @@ struct Watcher {
     places: Places,
     /// Kept while Docker answers, until the next read.
     info: Option<Info>,
-    /// Whether the project runs here, and since when that has been so. An operator who leaves it alone resets the time.
+    /// Whether the project runs here, and since when that has been so. It is not absent while it is left alone,
+    /// or has containers that run, as before its import.
     presence: (bool, Instant),
 }
 
@@ -211,7 +212,7 @@ impl Watcher {
             state.stopped.contains(it) || state.operations.get(it).is_some_and(|it| it.end.is_none())
         };
         let is_left_alone = !runs && (is_busy(name) || files.volume.as_deref().is_some_and(is_busy));
-        if self.presence.0 != runs || is_left_alone {
+        if self.presence.0 != runs || is_left_alone || (!runs && !running.is_empty()) {
             self.presence = (runs, Instant::now());
         }
         let needs_keeper = project.needs_keeper(match self.presence {
