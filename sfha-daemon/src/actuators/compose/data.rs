@@ -196,6 +196,11 @@ pub fn may_hold_data(path: &str, docker_root: &str) -> bool {
 }
 
 impl Store {
+    /// The folder by which it is replicated, or would be.
+    pub fn folder(&self) -> Option<&str> {
+        self.path.as_deref()
+    }
+
     /// The service and the target of an anonymous volume, and the folder that has its files.
     pub fn anonymous<'a>(&'a self, containers: &'a [Container]) -> Option<(&'a str, &'a str, &'a str)> {
         let (Kind::Anonymous { service, target, .. }, Some(named)) = (&self.kind, &self.path) else {

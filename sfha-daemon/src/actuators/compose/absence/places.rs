@@ -38,6 +38,8 @@ struct Place {
     path: String,
     is_written: bool,
     has_container: bool,
+    /// For an anonymous volume, the folder of the named one that replaces it in an import.
+    successor: Option<String>,
     /// The Compose services that mount it.
     services: BTreeSet<String>,
 }
@@ -187,6 +189,7 @@ impl Places {
                 path: path.to_owned(),
                 is_written,
                 has_container,
+                successor: None,
                 services: BTreeSet::new(),
             };
             let place = all.entry(key.to_owned()).or_insert_with(new);
@@ -226,6 +229,12 @@ impl Places {
         for (service, target, path) in stores.iter().filter_map(|it| it.anonymous(containers)) {
             add(&format!("{service}:{target}"), Kind::Anonymous, path, service, true);
         }
+        for store in stores {
+            let key = store.anonymous(containers).map(|(service, target, _)| format!("{service}:{target}"));
+            if let Some(place) = key.and_then(|it| all.get_mut(&it)) {
+                place.successor = store.folder().map(str::to_owned);
+            }
+        }
         all.retain(|_, it| it.kind != Kind::Folder || data::may_hold_data(&it.path, &info.docker_root_dir));
         (self.all, self.docker_root) = (all, info.docker_root_dir.clone());
         Ok(())
@@ -245,7 +254,9 @@ impl Places {
             mounts::on_host().iter().any(|it| it.is_of_volume && Path::new(folder).starts_with(&it.point))
         };
         let current = |(key, place): (&String, &Place)| {
-            let replicated = data::replicated_volume(name_of_volume(&place.path)?, &terms.replicated);
+            // A keeper that started during an import would count as a writer.
+            let named = place.successor.as_ref().unwrap_or(&place.path);
+            let replicated = data::replicated_volume(name_of_volume(named)?, &terms.replicated);
             let path = replicated.map_or_else(|| place.path_by(key, &book), String::as_str);
             let is_only_copy = replicated.is_none()
                 && place.is_written
