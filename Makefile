@@ -111,7 +111,7 @@ reference: ## generated pages: docs/*/reference.md (keys of config.yml) and the 
 .PHONY: pictures
 pictures: ## the dashboard as pictures: target/pictures/ (docs/pictures/: those in pages)
 	@$(SETUP) build runner
-	@cargo nextest run --cargo-quiet --ignore-default-filter -E 'test(=console::ui::tests::pictures::pictures)'
+	@cargo nextest run --cargo-quiet --run-ignored all --ignore-default-filter -E 'test(=console::ui::tests::pictures::pictures)'
 
 .PHONY: fuzz
 fuzz: ## every parser under libFuzzer: make fuzz SECONDS=3600

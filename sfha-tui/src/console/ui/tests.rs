@@ -35,8 +35,9 @@ fn demo(seconds: i64, keys: &str, width: u16, height: u16) -> String {
 }
 
 macro_rules! snapshots {
-    ($($test:ident: $from:ident($what:expr), $keys:literal, $width:literal x $height:literal;)*) => {$(
+    ($($(#[$more:meta])* $test:ident: $from:ident($what:expr), $keys:literal, $width:literal x $height:literal;)*) => {$(
         #[test]
+        $(#[$more])*
         fn $test() {
             insta::assert_snapshot!($from($what, $keys, $width, $height));
         }
@@ -189,7 +190,9 @@ snapshots! {
     fencing: demo(22), "5", 80 x 24;
     events: demo(28), "6", 80 x 24;
     event_chain: demo(28), "6kkk<enter>", 80 x 24;
+    #[ignore = "needs a process of its own, because tui-logger has one log for all threads"]
     logs: demo(28), "7", 80 x 24;
+    #[ignore = "needs a process of its own, because tui-logger has one log for all threads"]
     logs_levels: demo(28), "7jj<left><left><left>/node2<enter>", 120 x 40;
     help: demo(1), "?", 80 x 24;
     help_large: demo(1), "?", 120 x 40;

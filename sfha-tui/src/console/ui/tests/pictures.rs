@@ -124,6 +124,7 @@ const SCENES: &[(&str, Of, &str)] = &[
 ];
 
 #[test]
+#[ignore = "not a test: `make pictures` runs it"]
 fn pictures() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let target = std::env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into());
