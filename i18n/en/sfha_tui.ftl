@@ -80,11 +80,13 @@ service-container = { $problem ->
         [waiting] container { $name } waits for another container
         [no-data] container { $name } lacks its files
         [no-image] container { $name } waits for the image that last wrote its files
+        [emptied] a Docker volume of container { $name } was emptied while it was down
        *[unhealthy] container { $name } is unhealthy
     }
 service-containers-stopped = to start it, use Docker or “sfha service restart { $name }”
 service-containers-docker-stopped = it starts again with “systemctl start docker” on its node, but not during maintenance
 service-containers-not-in-project = put its COMPOSE_PROFILES or COMPOSE_FILE into the project's .env and restart the service, or remove the container
+service-containers-emptied = restore a snapshot from “sfha volume list”, or run “docker compose up” to start { $name } on the volume as it is
 service-containers-no-image = sfha is trying to fetch it; if no node or registry has it, load the image that “sfha service logs { $name }” names, or restore a snapshot of another version
 service-containers-removed = to bring it back, use Compose; if the project is gone for good, run “sfha service remove { $name }”
 project-no-symlink = this path has to be a symbolic link to

@@ -82,11 +82,13 @@ service-container = { $problem ->
         [waiting] conteneur { $name } en attente d’un autre conteneur
         [no-data] conteneur { $name } privé de ses fichiers
         [no-image] conteneur { $name } en attente de l’image qui a écrit ses fichiers en dernier
+        [emptied] volume Docker vidé pendant l’arrêt du conteneur { $name }
        *[unhealthy] contrôle de santé du conteneur { $name } en échec
     }
 service-containers-stopped = pour le démarrer, utilisez Docker ou « sfha service restart { $name } »
 service-containers-docker-stopped = il redémarre avec « systemctl start docker » sur son nœud, sauf en maintenance
 service-containers-not-in-project = mettez COMPOSE_PROFILES ou COMPOSE_FILE dans le .env du projet et redémarrez le service, ou supprimez le conteneur
+service-containers-emptied = restaurez un instantané de « sfha volume list », ou lancez « docker compose up » pour démarrer { $name } sur le volume tel quel
 service-containers-no-image = sfha tente de la récupérer ; si aucun nœud ni registre ne l’a, chargez l’image qu’indique « sfha service logs { $name } », ou restaurez un instantané d’une autre version
 service-containers-removed = pour le recréer, utilisez Compose ; si le projet est abandonné, lancez « sfha service remove { $name } »
 project-no-symlink = ce chemin doit être un lien symbolique vers

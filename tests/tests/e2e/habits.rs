@@ -321,8 +321,7 @@ fn files_never_meet_an_older_image_and_go_back_with_theirs_on_debian_13() {
     home.wait_for(home.holder, "grep 3 /srv/site/data/versions");
     // As an updater that cleans up. Only the other server has that image then.
     home.run(&format!("docker rmi --force {good}"));
-    let last_stop = "sfha volume list --json | grep -o '[^\"]*-stop' | sort | tail -1";
-    home.run(&format!("sfha volume restore site $({last_stop}) --yes"));
+    home.run(&format!("sfha volume restore site $({LAST_STOP}) --yes"));
     home.wait_served();
     home.run("sfha service restart site; cd /srv/site; docker compose up --detach; sfha status --wait 3m");
     home.move_all();
@@ -337,14 +336,14 @@ fn files_never_meet_an_older_image_and_go_back_with_theirs_on_debian_13() {
     // No online node has the image of the last stop, so its restore is refused, and nothing stops.
     home.run("docker image prune --force");
     let before = home.start_of("web");
-    let refusal = home.run(&format!("! sfha volume restore site $({last_stop}) --yes"));
+    let refusal = home.run(&format!("! sfha volume restore site $({LAST_STOP}) --yes"));
     assert!(refusal.contains("that no online node has"), "{refusal}");
     assert_eq!(home.start_of("web"), before);
 
     // The container of an updater has the labels of the one before it, so Compose takes it for current after a restore.
     home.run("sfha service restart site; sh /root/tools publish 5; sh /root/tools update web");
     home.wait("version 5", || versions(&home) == "1 2 4 5 ");
-    home.run(&format!("sfha volume restore site $({last_stop}) --yes"));
+    home.run(&format!("sfha volume restore site $({LAST_STOP}) --yes"));
     home.wait_served();
     assert_eq!(home.run("docker exec web busybox cat /version").trim(), "4");
     assert_eq!(versions(&home), "1 2 4 ");
@@ -429,6 +428,9 @@ docker compose up --detach
 for it in web loop; do docker exec $it sh -c 'echo kept >/kept/note'; done
 "#;
 
+/// Prints the snapshot of the last stop.
+const LAST_STOP: &str = "sfha volume list --json | grep -o '[^\"]*-stop' | sort | tail -1";
+
 const PRUNE: &str = "docker system prune --force --volumes; docker volume prune --force --all";
 
 /// Counts the containers that keep Docker volumes in use.
@@ -440,6 +442,7 @@ fn a_container_that_is_down_keeps_its_volumes_and_its_image_on_debian_13() {
     let mut home = Home::new("unused", UNUSED);
     home.run("sfha status --wait 2m");
     a_prune_follows_a_restart_of_docker_and_a_crash(&home);
+    no_container_starts_on_a_volume_that_a_prune_has_emptied(&home);
     a_profile_that_would_stay_behind_is_named(&home);
     a_prune_of_the_idle_server_spares_what_has_stayed_there(&mut home);
     a_stopped_container_waits_for_the_image_of_its_migration(&mut home);
@@ -461,6 +464,34 @@ fn a_prune_follows_a_restart_of_docker_and_a_crash(home: &Home) {
     assert_eq!(home.run("for it in web loop; do docker exec $it cat /kept/note; done"), "kept\nkept\n");
     home.wait_for(home.holder, &format!("test {KEEPERS} = 0"));
     home.has_no_failure();
+}
+
+fn no_container_starts_on_a_volume_that_a_prune_has_emptied(home: &Home) {
+    let notes = || home.run("for it in web loop; do docker exec $it cat /kept/note; done");
+    let restore = || {
+        home.wait_problems("site", &["loop emptied", "web emptied"]);
+        assert!(!home.runs("web") && !home.runs("loop"));
+        home.run("sfha status | grep 'was emptied while'; sfha service logs site | grep site_pages");
+        home.run(&format!("sfha volume restore site $({LAST_STOP}) --yes"));
+        home.wait_problems("site", &[]);
+        assert_eq!(notes(), "kept\nkept\n");
+    };
+
+    // The volumes are mounted, and the project's unit has yet to run.
+    let hook = "/etc/systemd/system/sfha-compose@.service.d";
+    home.run(&format!(
+        "mkdir -p {hook}; printf '[Service]\\nExecStartPre=-+sh -c \"rm /root/armed && {{ {PRUNE}; }}\"\\n' >{hook}/prune.conf
+         systemctl daemon-reload; touch /root/armed; sfha service restart site || true"
+    ));
+    restore();
+
+    // sfha has looked at the volumes, and Compose has yet to create the containers.
+    home.run(&format!(
+        "rm -r {hook}; systemctl daemon-reload; compose=/usr/libexec/docker/cli-plugins/docker-compose; mv $compose /root/compose
+         printf '#!/bin/sh\\ncase \"$*\" in *\" up \"*) rm /root/armed && {{ {PRUNE}; }} >&2;; esac\\nexec /root/compose \"$@\"\\n' >$compose
+         chmod +x $compose; touch /root/armed; sfha service restart site || true; mv /root/compose $compose"
+    ));
+    restore();
 }
 
 fn a_profile_that_would_stay_behind_is_named(home: &Home) {
