@@ -183,16 +183,15 @@ impl Release {
         }
     }
 
-    /// The release of a member, from what it reports in a round.
     #[must_use]
-    pub fn announced(program: &str, format: Option<u32>) -> Self {
-        format.map_or_else(|| Self::named(program).min(Self::V0_2), Self)
+    pub const fn of_format(format: u32) -> Self {
+        Self(format)
     }
 
-    /// What `other` takes this release for.
+    /// It is older than the previous release, so this one cannot run beside it.
     #[must_use]
-    pub fn as_seen_by(self, other: Self) -> Self {
-        if other.has(Feature::AnnouncedFormat) { self } else { self.min(Self::V0_2) }
+    pub fn is_too_old(self) -> bool {
+        self < Self::V0_5
     }
 
     #[must_use]
@@ -211,20 +210,5 @@ impl Release {
 impl Default for Release {
     fn default() -> Self {
         Self::FIRST
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_member_counts_with_the_format_that_it_announces_or_else_with_its_version() {
-        let members =
-            [("0.1.0", None), ("0.2.0", None), ("0.2.1", None), ("0.3.0", Some(3)), ("9.0.0", Some(7))];
-        assert_eq!(
-            members.map(|(program, format)| Release::announced(program, format).format()),
-            [1, 2, 2, 3, 7]
-        );
     }
 }

@@ -535,8 +535,7 @@ impl Cluster {
 
     /// Services that the guards of their holders cover, with their leases.
     pub(crate) fn leases(&self) -> impl Iterator<Item = (&String, Duration)> + '_ {
-        let leases = self.grants.ledger.leases.iter().flat_map(|leases| leases.iter());
-        leases.map(|(name, ms)| (name, Duration::from_millis(ms)))
+        self.grants.ledger.leases.iter().map(|(name, ms)| (name, Duration::from_millis(ms)))
     }
 
     /// Whether its start or stop waits for another resource, or another one for it.
@@ -652,7 +651,7 @@ impl Cluster {
     /// Whether all members read several [batchable](GroupMessage::is_batchable) messages in one.
     #[must_use]
     pub fn may_batch(&self) -> bool {
-        self.membership.rounds.is_in_step() && self.grants.ledger.all_have(Feature::Batches)
+        self.membership.rounds.is_in_step() && !self.grants.ledger.is_disputed
     }
 
     #[must_use]

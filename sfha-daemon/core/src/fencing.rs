@@ -43,7 +43,6 @@ pub mod summary;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-use sfha_proto::compat::Release;
 use sfha_proto::{ErrorCode, Failure};
 
 use crate::ids::NodeId;
@@ -86,8 +85,6 @@ pub(crate) struct GroupReport {
     pub(crate) unheard: BTreeSet<NodeId>,
     /// Missing nodes that may hold no resource, and whose fencing no resource waits for.
     bystanders: BTreeSet<NodeId>,
-    /// The oldest release among the members.
-    oldest: Release,
     /// Where leases are in use: their ends on missing nodes; `None` if no majority has closed that node.
     lease_ends: BTreeMap<NodeId, Option<Time>>,
 }
@@ -210,10 +207,6 @@ impl Fencing {
     /// Returns whether they have changed. They count from the next event on.
     pub(crate) fn set_lease_ends(&mut self, ends: BTreeMap<NodeId, Option<Time>>) -> bool {
         std::mem::replace(&mut self.group.lease_ends, ends) != self.group.lease_ends
-    }
-
-    pub(crate) fn set_oldest(&mut self, release: Release) {
-        self.group.oldest = release;
     }
 
     /// Returns whether the bystanders have changed.

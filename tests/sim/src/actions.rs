@@ -65,7 +65,7 @@ impl Work {
 
 impl World {
     pub(super) fn act(&mut self, node: NodeId, action: Action) {
-        let Some(action) = self.as_done_by(node, action) else { return };
+        let action = self.version(node).carry_out(action);
         self.log(|| {
             let text: String = format!("{action:?}").chars().take(300).collect();
             format!("node {node} -> {text}")

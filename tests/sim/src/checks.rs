@@ -172,8 +172,8 @@ impl World {
         let wait = if busy.is_some() { 500 * MS } else { 3000 * MS };
         if let Some((node, command)) = busy {
             self.command(Some(node), command);
-            self.upgrade_outdated_nodes();
         }
+        self.upgrade_old_nodes();
         self.heal_checks();
         self.rescue_database();
         if self.now + QUIET_TIME + 15_000 * MS < self.observer.end {

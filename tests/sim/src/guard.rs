@@ -54,7 +54,7 @@ impl World {
     pub(super) fn begin_lease(&mut self, node: NodeId, service: &Service) {
         let (now, length) = (self.now, service.cut_off_timeout_ms * MS);
         let Some(machine) = self.machines.get_mut(&node).filter(|_| self.scenario.guarded) else { return };
-        if !machine.version.has_guard() || service.unit == "u1.service" {
+        if service.unit == "u1.service" {
             return;
         }
         let lease = Lease { end: now + length, length, is_renewed: true };

@@ -9,7 +9,7 @@
 //!                        machine    power, disk, the kernel's addresses with their lease
 //!                        power      nodes that are switched on and off, crash or freeze
 //!                        processes  daemons that start, connect and end
-//!                        versions   older releases, and upgrades
+//!                        versions   releases that are too old
 //!                        actions    carries out a core's actions: slow, failing, in order
 //!                        faults     faults, and what operators do
 //!                        lasting    faults that stay, and what must be served meanwhile

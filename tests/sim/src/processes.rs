@@ -8,7 +8,6 @@ use sfha_core::{Cluster, Event, Member, NodeId, Settings};
 
 use super::corosync::Item;
 use super::machine::Daemon;
-use super::versions::Version;
 use super::world::{MS, Scheduled, World, micros};
 
 impl World {
@@ -31,7 +30,7 @@ impl World {
         }
         machine.next_pid += 1;
         let pid = machine.next_pid;
-        let settings = Settings { me: node, program: Version::Current.program().to_owned() };
+        let settings = Settings { me: node, program: env!("CARGO_PKG_VERSION").to_owned() };
         let log = record.then(|| {
             let (settings, state) = (settings.clone(), machine.disk.clone());
             let start = Start { format: FORMAT, began: 0, settings, state };

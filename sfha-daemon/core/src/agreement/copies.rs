@@ -27,19 +27,19 @@ impl Ledger {
     #[must_use]
     pub fn staleness(&self, state: &ClusterState, group: &[String], node: NodeId) -> Staleness {
         let of = |name: &String| {
-            let followers = self.followers.as_ref()?.get(name);
+            let followers = self.followers.get(name);
             let follows = followers.is_some_and(|nodes| nodes.contains(&node));
             let is_behind = state.last_runs.get(name).is_some_and(|run| run.behind.contains(&node));
-            Some(match (is_behind && !follows, self.standby_unit_has_failed(name, node)) {
+            match (is_behind && !follows, self.standby_unit_has_failed(name, node)) {
                 _ if self.home(state, name) == Some(node) => Staleness::Current,
                 (false, false) if follows => Staleness::Current,
                 (false, false) => Staleness::Unproven,
                 (false, true) => Staleness::Failed,
                 (true, false) => Staleness::Behind,
                 (true, true) => Staleness::BehindAndFailed,
-            })
+            }
         };
-        group.iter().filter(|name| state.has_two_roles(name)).filter_map(of).max().unwrap_or_default()
+        group.iter().filter(|name| state.has_two_roles(name)).map(of).max().unwrap_or_default()
     }
 
     /// Keeps the nodes with the best copies for a group.
@@ -54,8 +54,7 @@ impl Ledger {
     /// check fails on that node because it runs neither unit, and its copy may be the only complete one.
     #[must_use]
     pub fn restart_node(&self, state: &ClusterState, group: &[String]) -> Option<NodeId> {
-        let followers = self.followers.as_ref()?;
-        let is_down = |name: &&String| !self.is_active(name) && !followers.contains_key(*name);
+        let is_down = |name: &&String| !self.is_active(name) && !self.followers.contains_key(*name);
         let mut services = group.iter().filter(|name| state.last_runs.contains_key(*name)).filter(is_down);
         services.find_map(|name| self.home(state, name))
     }

@@ -108,7 +108,7 @@ impl Ledger {
     /// The worst thing that a node lacks to serve a VIP.
     #[must_use]
     pub fn impairment(&self, order: &Constraints, vip: &str, node: NodeId) -> Option<Impairment> {
-        let reported = self.impairments.as_ref().and_then(|impairments| impairments.get(vip, node)).cloned();
+        let reported = self.impairments.get(vip, node).cloned();
         reported.into_iter().chain(self.check_lack(order, vip, node)).max_by_key(Impairment::severity)
     }
 
@@ -136,8 +136,7 @@ impl Ledger {
     where
         N: Default + Extend<NodeId> + IntoIterator<Item = NodeId>,
     {
-        let has_lacks = self.impairments.as_ref().is_some_and(|impairments| !impairments.0.is_empty());
-        if !has_lacks && group.iter().all(|name| order.vip_checks(name).is_empty()) {
+        if self.impairments.0.is_empty() && group.iter().all(|name| order.vip_checks(name).is_empty()) {
             return 0;
         }
         let impairment = |name: &String, node| severity(self.impairment(order, name, node).as_ref());

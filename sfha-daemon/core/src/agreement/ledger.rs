@@ -19,7 +19,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
-use sfha_proto::compat::{Feature, Release};
 use sfha_proto::readiness::Obstacle;
 use sfha_proto::status::ResourceProblem;
 
@@ -38,9 +37,10 @@ pub use given::{Given, ResourceKey};
 /// Which node may hold which resource, and what the members have reported about them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Ledger {
-    /// The release of the oldest member. Each round determines it anew.
+    /// A member of its round was too old. That member places resources by other rules, so this ledger does not show
+    /// what it has taken.
     #[serde(skip)]
-    pub oldest: Release,
+    pub is_disputed: bool,
     /// Slots by name of the resource.
     pub slots: BTreeMap<String, Slot>,
     /// Nodes whose daemon is about to stop.
@@ -89,14 +89,12 @@ pub struct Ledger {
     /// VIPs whose address another host on the network uses, and its Ethernet address.
     #[serde(default)]
     pub conflicts: BTreeMap<String, String>,
-    /// What nodes lack to serve VIPs. `None` while a member runs a version that does not report it: all members have to
-    /// place resources alike. Not part of a report, since every member reports what it lacks itself.
+    /// What nodes lack to serve VIPs. Every member reports its own.
     #[serde(skip)]
-    pub impairments: Option<Impairments>,
-    /// Services whose holder's guard ends them soon after the node is cut off. `None` while a member runs a version that
-    /// does not report it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub leases: Option<Leases>,
+    pub impairments: Impairments,
+    /// Services whose holder's guard ends them soon after the node is cut off.
+    #[serde(default)]
+    pub leases: Leases,
     /// Standby units of services, by service and node. Every member reports its own.
     #[serde(skip)]
     pub standby_units: BTreeMap<String, BTreeMap<NodeId, StandbyUnit>>,
@@ -106,14 +104,12 @@ pub struct Ledger {
     /// For each removed service: the percentage of its files that each node has handed back. Only the status uses it.
     #[serde(skip)]
     pub handed_back: BTreeMap<String, BTreeMap<NodeId, u8>>,
-    /// What each node should only get if no other can take it. Every member reports its own, and all ignore it while
-    /// one lacks [`Feature::Conditions`].
+    /// What each node should only get if no other can take it. Every member reports its own.
     #[serde(skip)]
     pub weak: BTreeMap<NodeId, Weakness>,
     /// The services with two roles that have run since the members agreed, and the nodes that they may fail back to.
-    /// `None` while a member runs a version that does not place resources by their [`copies`](super::copies).
     #[serde(skip)]
-    pub followers: Option<BTreeMap<String, BTreeSet<NodeId>>>,
+    pub followers: BTreeMap<String, BTreeSet<NodeId>>,
 }
 
 /// Verdict of a health check on one node.
@@ -156,12 +152,6 @@ impl Slot {
 }
 
 impl Ledger {
-    /// All members have that feature.
-    #[must_use]
-    pub fn all_have(&self, feature: Feature) -> bool {
-        self.oldest.has(feature)
-    }
-
     /// Nodes that may take resources: in the group, no witness, not in standby, not about to stop.
     #[must_use]
     pub fn candidates(&self, view: &BTreeSet<Member>, state: &ClusterState) -> BTreeSet<NodeId> {
@@ -260,7 +250,7 @@ impl Ledger {
     /// That node should not get the services of this group.
     #[must_use]
     pub fn is_weak_for(&self, state: &ClusterState, group: &[String], node: NodeId) -> bool {
-        let Some(weak) = self.weak.get(&node).filter(|_| self.all_have(Feature::Conditions)) else {
+        let Some(weak) = self.weak.get(&node) else {
             return false;
         };
         group
@@ -285,9 +275,7 @@ impl Ledger {
         self.copies.retain(|name, _| state.is_replicated(name));
         self.handed_back.retain(|name, _| state.retired.contains_key(name));
         self.standby_units.retain(|name, _| state.services.contains_key(name));
-        if let Some(followers) = &mut self.followers {
-            followers.retain(|name, _| state.has_two_roles(name));
-        }
+        self.followers.retain(|name, _| state.has_two_roles(name));
         self.verdicts.retain(|name, _| state.checks.contains_key(name));
         self.served.retain(|name, ip| state.vips.get(name).is_some_and(|vip| vip.address.addr() == *ip));
         self.conflicts.retain(|name, _| state.vips.contains_key(name));
@@ -377,9 +365,7 @@ impl Ledger {
 
     /// The service does not run on that node, or its guard no longer covers it.
     pub fn end_lease(&mut self, name: &str, node: NodeId) {
-        if let Some(leases) = &mut self.leases {
-            leases.end(name, node);
-        }
+        self.leases.end(name, node);
     }
 
     /// The holder has released a resource. If it `named` the next holder, the resource is given to that node, which may

@@ -106,7 +106,7 @@ pub enum GroupMessage {
         /// The node.
         to: NodeId,
     },
-    /// An operator has the failures of a service forgotten on all nodes. Sent only if all members know this message.
+    /// An operator has the failures of a service forgotten on all nodes.
     CleanUp {
         /// Name of the service.
         name: String,
@@ -153,7 +153,7 @@ pub enum GroupMessage {
         /// Its Ethernet address; `None`: no longer.
         by: Option<String>,
     },
-    /// What the sender's node lacks to serve a VIP. Sent only if all members know this message.
+    /// What the sender's node lacks to serve a VIP.
     #[serde(rename = "lacks")]
     Impaired {
         /// Name of the VIP.
@@ -162,21 +162,21 @@ pub enum GroupMessage {
         #[serde(rename = "lack")]
         impairment: Option<Impairment>,
     },
-    /// The guard of the sender's node covers a service that runs there. Sent only if all members know this message.
+    /// The guard of the sender's node covers a service that runs there.
     Guarded {
         /// Name of the service.
         name: String,
         /// Time from the last renewal of its lease to its end; `None`: no longer covered.
         lease_ms: Option<u64>,
     },
-    /// The standby unit of a service on the sender's node. Sent only if all members know this message.
+    /// The standby unit of a service on the sender's node.
     StandbyUnit {
         /// Name of the service.
         name: String,
         /// `None`: it does not run there and need not.
         state: Option<StandbyUnit>,
     },
-    /// The sender runs a service with two roles. Sent after each round, only if all members know this message.
+    /// The sender runs a service with two roles. Sent after each round.
     Followers {
         /// Name of the service.
         name: String,
@@ -198,7 +198,7 @@ pub enum GroupMessage {
         /// Comes back as [`CarrierReport::test`].
         number: u32,
     },
-    /// The condition of the sender's node. Sent again after each round, only if all members know this message.
+    /// The condition of the sender's node. Sent again after each round.
     Condition(Box<Condition>),
     /// About the leases of holders.
     Lease(LeaseMessage),
@@ -306,9 +306,9 @@ pub struct Hello {
     pub round: Round,
     /// Version of the program.
     pub program: String,
-    /// The newest format of the state that it reads; `None` from an older version.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub format: Option<u32>,
+    /// The newest format of the state that it reads.
+    #[serde(default)]
+    pub format: u32,
     /// Age of its state.
     pub age: Age,
     /// Hash of its state.
@@ -330,10 +330,10 @@ pub struct Hello {
     /// Milliseconds for which a node that the ring lost may have VIPs that no member knows of; as [`Hello::waits`].
     #[serde(default)]
     pub strayed: Option<i64>,
-    /// Milliseconds for which it has seen every change of its node's group; `None` from an older version.
+    /// Milliseconds for which it has seen every change of its node's group.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub watched_ms: Option<i64>,
-    /// The units that the guard covered when it last saw them run; none from an older version.
+    /// The units that the guard covered when it last saw them run.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub last_leases: UnitLeases,
     /// With fencing on: nodes that were lost since it agreed on that ledger and are not known to be harmless. They may
@@ -354,17 +354,15 @@ pub struct Hello {
     pub strays: BTreeSet<String>,
     /// It is about to stop.
     pub leaving: bool,
-    /// It gives a resource to the node that [`GroupMessage::Released`] names.
+    /// Always true. Without it, a node of 0.5.0 would hand no VIP over directly.
     #[serde(default)]
     pub hands_over: bool,
-    /// What its node lacks to serve VIPs; `None` for a version that does not report it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[serde(rename = "lacks")]
-    pub impairments: Option<BTreeMap<String, Impairment>>,
-    /// Services that the guard of its node covers, with their leases in milliseconds; `None` for a version that does not
-    /// report them.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub guarded: Option<BTreeMap<String, u64>>,
+    /// What its node lacks to serve VIPs.
+    #[serde(default, rename = "lacks")]
+    pub impairments: BTreeMap<String, Impairment>,
+    /// Services that the guard of its node covers, with their leases in milliseconds.
+    #[serde(default)]
+    pub guarded: BTreeMap<String, u64>,
     /// Standby units on its node, by service.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub standby_units: BTreeMap<String, StandbyUnit>,
@@ -382,7 +380,7 @@ pub struct Hello {
     /// Members that a round continued without and that have sent nothing since.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub mute: BTreeSet<Member>,
-    /// `None` from an older version.
+    /// `None` from a daemon that asks for no leases.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lease: Option<LeaseReport>,
 }
@@ -390,7 +388,7 @@ pub struct Hello {
 impl Hello {
     #[must_use]
     pub fn release(&self) -> Release {
-        Release::announced(&self.program, self.format)
+        Release::of_format(self.format)
     }
 
     /// Adds what a member reports after its `Hello`.
@@ -411,20 +409,14 @@ impl Hello {
             },
             GroupMessage::Stray { name, runs: true, .. } => drop(self.strays.insert(name.clone())),
             GroupMessage::Stray { name, runs: false, .. } => drop(self.strays.remove(name)),
-            GroupMessage::Impaired { name, impairment } => {
-                let impairments = self.impairments.get_or_insert_default();
-                match impairment {
-                    Some(impairment) => drop(impairments.insert(name.clone(), impairment.clone())),
-                    None => drop(impairments.remove(name)),
-                }
-            }
-            GroupMessage::Guarded { name, lease_ms } => {
-                let guarded = self.guarded.get_or_insert_default();
-                match lease_ms {
-                    Some(ms) => drop(guarded.insert(name.clone(), *ms)),
-                    None => drop(guarded.remove(name)),
-                }
-            }
+            GroupMessage::Impaired { name, impairment } => match impairment {
+                Some(impairment) => drop(self.impairments.insert(name.clone(), impairment.clone())),
+                None => drop(self.impairments.remove(name)),
+            },
+            GroupMessage::Guarded { name, lease_ms } => match lease_ms {
+                Some(ms) => drop(self.guarded.insert(name.clone(), *ms)),
+                None => drop(self.guarded.remove(name)),
+            },
             GroupMessage::StandbyUnit { name, state } => match state {
                 Some(state) => drop(self.standby_units.insert(name.clone(), state.clone())),
                 None => drop(self.standby_units.remove(name)),
@@ -475,12 +467,6 @@ impl Hello {
             Outcome::Active | Outcome::Idle(None) => {}
         }
     }
-}
-
-/// The release whose features all of these members have.
-#[must_use]
-pub fn oldest_release(hellos: &BTreeMap<Member, Hello>) -> Release {
-    hellos.values().map(Hello::release).min().unwrap_or_default()
 }
 
 #[cfg(test)]

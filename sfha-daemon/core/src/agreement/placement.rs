@@ -28,8 +28,6 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use sfha_proto::compat::Feature;
-
 use crate::agreement::ledger::{Ledger, Slot};
 use crate::config::resources::{Constraint, Service};
 use crate::ids::NodeId;
@@ -255,7 +253,7 @@ impl Ranks {
         // A node that was fenced takes nothing before all members have recorded its return.
         let may = |id: &NodeId| match state.stonith.gates() {
             true => !state.fencing.is_known_harmless(*id),
-            false => !ledger.all_have(Feature::Absences) || !state.fencing.excused.contains(id),
+            false => !state.fencing.excused.contains(id),
         };
         ranked.retain(may);
         sound.retain(may);
@@ -469,9 +467,7 @@ impl<'a> Placing<'a, '_> {
     fn near_lost_holder(&self, mut nodes: impl Iterator<Item = NodeId>, best: NodeId) -> Option<NodeId> {
         let node = |id: &NodeId| self.state.nodes.get(id);
         let site = self.group.iter().find_map(|name| match self.ledger.slots.get(name)? {
-            Slot::Lost { node: Some(lost) } if self.ledger.all_have(Feature::Sites) => {
-                node(lost)?.site.as_ref()
-            }
+            Slot::Lost { node: Some(lost) } => node(lost)?.site.as_ref(),
             _ => None,
         })?;
         let priority = node(&best)?.priority;

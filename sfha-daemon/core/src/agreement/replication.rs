@@ -1,7 +1,6 @@
 //! What the members report about their copies of a replicated service, and which of them may be promoted.
 
 use serde::{Deserialize, Serialize};
-use sfha_proto::compat::Feature;
 use sfha_proto::replication::{CopyState, DriverProblem};
 use sfha_proto::volume::VolumeStatus;
 
@@ -115,7 +114,7 @@ impl Ledger {
     pub fn is_below_floor(&self, state: &ClusterState, name: &str, node: NodeId) -> bool {
         let floor = state.copies.get(name).and_then(|record| record.floor);
         let number = self.copy(name, node).and_then(CopyReport::number);
-        self.all_have(Feature::WatchedCopies) && number.is_some() && number < floor
+        number.is_some() && number < floor
     }
 
     /// Beside an active primary, the copy has yet to replay what it has, or to restart.

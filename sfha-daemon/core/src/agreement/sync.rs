@@ -14,7 +14,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::agreement::message::{Hello, oldest_release};
+use crate::agreement::message::Hello;
 use crate::ids::{Member, NodeId, Round};
 
 /// Phase of a member.
@@ -61,16 +61,9 @@ pub fn judge(view: &BTreeSet<Member>, hellos: &BTreeMap<Member, Hello>) -> Optio
         return None;
     }
     let newest = hellos.values().map(|hello| hello.age).max()?;
-    let candidates = || hellos.iter().filter(|(_, hello)| hello.age == newest);
-    let first = candidates().next()?;
-    // An older version has a state of the same age without the newer settings. All members have to choose the same
-    // donor.
-    let oldest = oldest_release(hellos);
-    let reads = |hello: &Hello| hello.release().as_seen_by(oldest);
-    let has_more = |hello: &Hello| hello.hash != first.1.hash && reads(hello) > reads(first.1);
-    let complete =
-        candidates().filter(|(_, hello)| has_more(hello)).min_by_key(|(_, hello)| Reverse(reads(hello)));
-    let (donor, best) = complete.unwrap_or(first);
+    let candidates = hellos.iter().filter(|(_, hello)| hello.age == newest);
+    // An older release has a state of the same age without the newer settings.
+    let (donor, best) = candidates.min_by_key(|(_, hello)| Reverse(hello.release()))?;
     let same = |hello: &Hello| hello.age == newest && hello.hash == best.hash;
     Some(RoundResult { donor: *donor, snapshot_needed: !hellos.values().all(same) })
 }

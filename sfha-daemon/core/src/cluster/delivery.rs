@@ -16,7 +16,7 @@ use crate::cluster::local::expecting::expect_lost;
 use crate::cluster::local_state::LocalState;
 use crate::cluster::log::disk::acknowledge;
 use crate::cluster::log::majority::disks_needed;
-use crate::cluster::log::provisional::{applies, may_fence_provisionally};
+use crate::cluster::log::provisional::applies;
 use crate::cluster::log::removal::{cannot_go, removed_node};
 use crate::cluster::membership::group::QuorumView;
 use crate::event::LeaveReason;
@@ -249,9 +249,7 @@ impl Cluster {
         let needed = disks_needed(group_context!(self));
         let counts = result.is_ok() && self.log.restored.counts(from.node);
         let establishes = self.membership.rounds.acknowledged(from, (of, seq), counts, needed);
-        if self.membership.rounds.lacks_disks(needed)
-            && may_fence_provisionally(&self.state, self.grants.ledger.oldest)
-        {
+        if self.membership.rounds.lacks_disks(needed) && self.state.stonith.enabled {
             self.state.begin_provisional();
         }
         if result.is_ok() {
@@ -397,8 +395,8 @@ impl Cluster {
         let Some((round, verdict, hellos)) = self.membership.rounds.finish() else { return };
         self.membership.lease.merge(node_context!(self), &mut self.outbox, &hellos);
         self.grants.merge_hellos(group_context!(self), &hellos, now);
-        self.local.handovers.new_ledger(round, hellos.values().all(|hello| hello.hands_over));
-        let is_loss_accepted = self.log.restored.merge(&hellos, self.grants.ledger.oldest);
+        self.local.handovers.new_ledger(round);
+        let is_loss_accepted = self.log.restored.merge(&hellos);
         self.outbox.dirty.mark_all();
         if !verdict.snapshot_needed && !is_loss_accepted {
             self.in_step(now);

@@ -79,7 +79,8 @@ impl Grants {
     /// The node holds that resource and need not release it.
     pub(super) fn is_given_to(&self, cx: &GroupContext<'_>, name: &str, node: NodeId) -> bool {
         // Nothing moves in maintenance, or while the members do not agree.
-        let stays = cx.state.is_maintained(name) || !cx.membership.is_operational();
+        let stays =
+            cx.state.is_maintained(name) || !cx.membership.is_operational() || self.ledger.is_disputed;
         // Nor does anything move to a node that may be about to lose its power, unless the holder is shutting down.
         let waits = |next| fencing::awaits_power_off(cx.state, next) && !self.ledger.leaving.contains(&node);
         self.ledger.is_held_by(name, node)

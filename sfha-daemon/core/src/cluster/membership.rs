@@ -96,14 +96,11 @@ impl Membership {
         members.iter().copied().filter(|node| !down.contains(node) || daemons.contains(node)).collect()
     }
 
-    /// Why a request is refused that needs this format: a node reads only older ones. It would lose settings, and the
-    /// members' states would differ. A node that is away counts with what it announced last.
-    pub(super) fn outdated_node(&self, cx: &NodeContext<'_>, format: u32) -> Option<Failure> {
-        cx.state.nodes.iter().find_map(|(id, node)| {
-            let old = self.rounds.version(*id).filter(|versions| versions.release.format() < format)?;
-            let failure = Failure::new(ErrorCode::NodeOutdated).with("name", node.name.clone());
-            Some(failure.with("program", old.program.clone()))
-        })
+    /// Why every request is refused: a member is too old. It would lose settings, and the members' states would differ.
+    pub(super) fn old_member(&self, cx: &NodeContext<'_>) -> Option<Failure> {
+        let (node, versions) = self.rounds.old_member()?;
+        let failure = Failure::new(ErrorCode::NodeOutdated).with("name", cx.state.node_name(node));
+        Some(failure.with("program", versions.program.clone()))
     }
 
     /// Sends a message if this node is in the group. A node that joins later reports everything in its `Hello`.

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use sfha_proto::ErrorCode;
-use sfha_proto::compat::Feature;
 
 use super::{
     CALL_GRACE, Fencing, FencingAction, LISTENING_TIME, Outcome, Power, PowerCall, RunId, STORM_WINDOW,
@@ -83,10 +82,7 @@ impl Fencing {
         let begun = self.begun.iter().rfind(|(of, _)| *of == node).map(|(_, at)| *at);
         let is_own =
             self.acting.get(&node) == Some(&self.me) && !self.orders.is_inherited(node, record.episode);
-        let is_unordered = record.phase.is_under_way()
-            && is_own
-            && self.orders.latest(node) < begun
-            && self.group.oldest.has(Feature::UnorderedFencings);
+        let is_unordered = record.phase.is_under_way() && is_own && self.orders.latest(node) < begun;
         self.propose(FencingCommand::Clear { node, at: self.wall(now), is_unordered });
     }
 

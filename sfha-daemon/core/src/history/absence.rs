@@ -11,7 +11,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use sfha_proto::compat::Feature;
 use sfha_proto::history::{EventKind, HistoryEvent, Missed};
 use sfha_proto::status::{ClusterStatus, Phase};
 
@@ -212,11 +211,12 @@ impl Witnesses {
         }
         let stayed = std::mem::replace(&mut self.stayed, present(status));
         self.epoch = epoch(status);
-        let can_answer = status
+        status
             .nodes
             .iter()
-            .filter(|node| node.program.as_deref().is_none_or(|it| Feature::SharedHistory.is_in(it)));
-        can_answer.map(|node| node.id).filter(|id| self.stayed.contains(id) && !stayed.contains(id)).collect()
+            .map(|node| node.id)
+            .filter(|id| self.stayed.contains(id) && !stayed.contains(id))
+            .collect()
     }
 
     /// Keeps the events of the epochs that were over at the last [`Witnesses::take`]. The next one asks for the rest.

@@ -2,7 +2,6 @@
 //!
 //! All times are in milliseconds.
 
-use sfha_proto::compat::Feature;
 use sfha_proto::status::{Latency, NodeStatus, RoundTrip};
 
 use crate::state::ClusterState;
@@ -90,9 +89,7 @@ fn proposed_sites(
     nodes: &[NodeStatus],
     is_near: impl Fn(&NodeStatus, &NodeStatus) -> bool,
 ) -> Vec<Vec<String>> {
-    let measures =
-        |node: &NodeStatus| node.program.as_deref().is_some_and(|it| Feature::RoundTrips.is_in(it));
-    if !nodes.iter().all(measures) || nodes.iter().all(|node| node.site.is_some()) {
+    if nodes.iter().all(|node| node.site.is_some()) {
         return Vec::new();
     }
     let mut sites: Vec<Vec<&NodeStatus>> = Vec::new();
@@ -165,7 +162,7 @@ mod tests {
         let shown = |ids: &[u32], change: fn(&mut NodeStatus)| {
             let node = |id: &u32| {
                 serde_json::json!({"name": id.to_string(), "id": id, "online": true, "daemon": true,
-                                   "standby": false, "leader": false, "address": "", "program": "0.4.0"})
+                                   "standby": false, "leader": false, "address": ""})
             };
             let mut nodes: Vec<NodeStatus> = serde_json::from_value(ids.iter().map(node).collect()).unwrap();
             nodes.iter_mut().for_each(change);
@@ -178,6 +175,5 @@ mod tests {
         assert_eq!(shown(&[1, 2, 36], |it| it.online = it.id < 36), None);
         assert_eq!(shown(&[1, 2, 11, 12, 36], |_| {}).unwrap(), "1-36 630 [1+2 11+12 36]");
         assert_eq!(shown(&[1, 11], |it| it.site = Some("x".into())).unwrap(), "1-11 180 []");
-        assert_eq!(shown(&[1, 11], |it| it.program = Some("0.3.0".into())).unwrap(), "1-11 180 []");
     }
 }

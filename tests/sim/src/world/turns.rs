@@ -55,9 +55,7 @@ impl World {
 
     /// Feeds one event, carries out every action, and schedules the next deadline.
     pub(crate) fn feed(&mut self, node: NodeId, event: Event) {
-        if !self.version(node).reads(&event) {
-            return;
-        }
+        let Some(event) = self.version(node).read(event) else { return };
         self.attend_keeper(node);
         let now = self.now;
         self.log(|| format!("node {node} <- {}", brief(&event)));

@@ -282,20 +282,6 @@ fn the_lease_keeps_a_holder_after_a_cold_start_without_a_node() {
 }
 
 #[test]
-fn a_downgrade_that_one_member_has_missed_is_not_forgotten_in_a_cold_start() {
-    Script::nodes(3).leased().vip_on(2).seeds(3).run(|s| {
-        s.power_off(&[1]);
-        s.wait(secs(3));
-        s.stop_daemon(3);
-        s.install(3, Version::V0_3);
-        s.start_daemon(3);
-        s.wait(secs(3));
-        start_cold_without_node_3(s);
-        s.throughout(secs(1), |s| holds_by(s, &HoldRule::QuorumAndLease));
-    });
-}
-
-#[test]
 fn a_lease_of_the_ring_is_waited_for_by_new_daemons() {
     for delay in [secs(0), secs(10)] {
         Script::nodes(3).leased().vip_on(1).seeds(3).run(|s| {
@@ -345,7 +331,7 @@ fn a_firewall_that_drops_the_datagrams_only_delays_a_takeover() {
 fn a_holder_needs_quorum_while_a_missing_node_may_run_an_older_release() {
     cluster(3).run(|s| {
         s.stop_daemon(2);
-        s.install(2, Version::V0_3);
+        s.install(2, Version::TooOld);
         s.start_daemon(2);
         s.throughout(secs(3), serves);
         s.isolate(&[2]);
@@ -585,18 +571,6 @@ fn a_holder_keeps_serving_through_a_ring_without_quorum() {
         s.throughout(secs(15), serves);
         s.allow(Delay::Rings);
         s.throughout(secs(10), serves);
-    });
-}
-
-#[test]
-fn a_holder_with_an_older_release_was_promised_nothing() {
-    Script::nodes(3).leased().vip_on(1).seeds(1).run(|s| {
-        s.stop_daemon(1);
-        s.install(1, Version::V0_3);
-        s.start_daemon(1);
-        s.until(|s| s.holds(1, "vip"));
-        s.power_off(&[1]);
-        s.within(secs(2), |s| s.holds(2, "vip"));
     });
 }
 

@@ -1,8 +1,7 @@
-//! Nodes that stop, step out or step down, and nodes that return with an older release.
+//! Nodes that stop, step out or step down.
 
 use sfha_core::config::resources::Constraint;
 use sfha_core::timing::Profile;
-use sfha_sim::script::Version;
 
 use super::*;
 
@@ -29,20 +28,6 @@ fn a_service_that_stops_at_once_on_an_evicted_node_waits_only_for_its_lease() {
         // Its last messages may still be delivered when the others form their ring.
         s.lose_large_packets(1);
         s.within(secs(7), |s| s.holds(2, "app") || s.holds(3, "app"));
-    });
-}
-
-#[test]
-fn a_waiting_command_is_refused_if_a_node_joins_that_is_too_old_for_it() {
-    Script::nodes(3).app_on(1).seeds(2).run(|s| {
-        s.stop_daemon(3);
-        s.install(3, Version::V0_2);
-        s.delay(Delay::Ordering);
-        s.start_daemon(3);
-        s.wait(ms(100));
-        s.command(2, Command::SetStopped { name: "app".to_owned(), stopped: true });
-        s.allow(Delay::Ordering);
-        s.throughout(secs(3), |s| s.holds(1, "app") && s.core(1, |core| core.state().stopped.is_empty()));
     });
 }
 

@@ -9,6 +9,7 @@ mod handover;
 mod holders;
 mod leases;
 mod leaving;
+mod old_nodes;
 mod proof;
 mod races;
 mod recordings;

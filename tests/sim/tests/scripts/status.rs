@@ -2,11 +2,10 @@
 
 use sfha_core::agreement::condition::Condition;
 use sfha_proto::readiness::Obstacle;
-use sfha_sim::script::Version;
 
 use super::*;
 
-fn no_guard() -> Event {
+pub fn no_guard() -> Event {
     Event::Condition { condition: Box::new(Condition { is_guard_down: true, ..Condition::default() }) }
 }
 
@@ -28,22 +27,6 @@ fn a_node_whose_interface_returns_without_a_link_is_not_ready() {
             s.wait(secs(1));
         }
         s.throughout(secs(1), |s| s.shows(1, |status| status.vips[0].ready_on == ["node1", "node2"]));
-    });
-}
-
-#[test]
-fn a_condition_is_only_sent_once_all_members_can_read_it() {
-    Script::nodes(3).app_on(1).run(|s| {
-        s.stop_daemon(2);
-        s.install(2, Version::V0_2);
-        s.start_daemon(2);
-        s.wait(secs(2));
-        s.observe(3, no_guard());
-        s.wait(secs(1));
-        s.stop_daemon(2);
-        s.install(2, Version::Current);
-        s.start_daemon(2);
-        s.within(secs(3), |s| s.shows(2, |status| status.services[0].ready_on == ["node1", "node2"]));
     });
 }
 
@@ -85,25 +68,6 @@ fn a_service_is_tried_again_if_its_failure_expires_while_it_stops() {
     script.run(|s| {
         s.kill_unit();
         s.within(secs(20), |s| s.holds(1, "app"));
-    });
-}
-
-#[test]
-fn a_condition_is_forgotten_when_a_member_joins_that_keeps_it_from_being_updated() {
-    Script::nodes(3).app_on(1).with(|app| app.restarts = 1).seeds(1).run(|s| {
-        let is_stopped = |s: &Run| s.shows(2, |status| status.services[0].state.as_str() == "stopped");
-        s.command(1, Command::SetMaintenance { on: true, until: None });
-        s.wait(secs(1));
-        s.kill_unit();
-        s.until(is_stopped);
-        s.stop_daemon(3);
-        s.install(3, Version::V0_2);
-        s.start_daemon(3);
-        s.wait(secs(2));
-        s.command(1, Command::SetMaintenance { on: false, until: None });
-        s.until(|s| s.holds(1, "app"));
-        s.wait(secs(1));
-        s.throughout(secs(1), |s| !is_stopped(s));
     });
 }
 

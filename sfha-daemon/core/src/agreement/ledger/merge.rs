@@ -2,12 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use sfha_proto::compat::Feature;
-
 use super::{Given, Ledger, ResourceKey, Slot};
-use crate::agreement::impairments::Impairments;
 use crate::agreement::leases::Leases;
-use crate::agreement::message::{Hello, oldest_release};
+use crate::agreement::message::Hello;
 use crate::agreement::vouching::{Verdict, verdict};
 use crate::ids::{Member, NodeId};
 use crate::state::Age;
@@ -55,7 +52,10 @@ impl Ledger {
         let (gone_unfenced, unfenced) = (away(|hello| &hello.gone), away(|hello| &hello.unfenced));
 
         let verdicts = verdicts(hellos);
-        let mut merged = Self { oldest: oldest_release(hellos), ..Self::default() };
+        let mut merged = Self {
+            is_disputed: hellos.values().any(|hello| hello.release().is_too_old()),
+            ..Self::default()
+        };
         for name in names {
             let opinions: Vec<(Rank, &Slot)> =
                 ledgers.iter().filter_map(|(rank, ledger)| Some((*rank, ledger.slots.get(name)?))).collect();
@@ -142,10 +142,10 @@ impl Ledger {
     }
 
     /// Members report their own leases. Of a missing holder counts what all ledgers agree on.
-    fn merge_leases(&self, ledgers: &[(Rank, &Self)], hellos: &BTreeMap<Member, Hello>) -> Option<Leases> {
+    fn merge_leases(&self, ledgers: &[(Rank, &Self)], hellos: &BTreeMap<Member, Hello>) -> Leases {
         let mut leases = Leases::default();
         for (member, hello) in hellos {
-            for (name, ms) in hello.guarded.as_ref()? {
+            for (name, ms) in &hello.guarded {
                 if self.is_held_by(name, member.node) {
                     leases.set(name, member.node, Some(*ms));
                 }
@@ -153,12 +153,12 @@ impl Ledger {
         }
         for (name, slot) in &self.slots {
             if let Slot::Lost { node: Some(node) } = slot {
-                let known = ledgers.iter().map(|(_, ledger)| ledger.leases.as_ref()?.get(name, *node));
+                let known = ledgers.iter().map(|(_, ledger)| ledger.leases.get(name, *node));
                 let longest = known.collect::<Option<Vec<u64>>>().and_then(|all| all.into_iter().max());
                 leases.set(name, *node, longest);
             }
         }
-        Some(leases)
+        leases
     }
 
     /// Takes over what every member reports about its own node.
@@ -197,14 +197,8 @@ impl Ledger {
             }
             self.weak.extend(hello.weakness.clone().map(|weakness| (member.node, weakness)));
             self.strays.extend(hello.strays.iter().map(|name| (name.clone(), member.node)));
-        }
-        self.followers = self.all_have(Feature::LastRuns).then(BTreeMap::new);
-        self.impairments = self.all_have(Feature::Impairments).then(Impairments::default);
-        if let Some(impairments) = &mut self.impairments {
-            for (member, hello) in hellos {
-                for (name, impairment) in hello.impairments.iter().flatten() {
-                    impairments.set(name, member.node, Some(impairment.clone()));
-                }
+            for (name, impairment) in &hello.impairments {
+                self.impairments.set(name, member.node, Some(impairment.clone()));
             }
         }
     }

@@ -201,18 +201,17 @@ fn stopping_takes_as_long_as_the_longest_way_down() {
 
 #[test]
 fn a_takeover_stays_at_the_site_unless_something_else_decides() {
-    let cases: [(&str, Setup, NodeId); 7] = [
+    let cases: [(&str, Setup, NodeId); 6] = [
         ("near", |_, _| {}, 4),
         ("preferred", |s, _| prefer(s, "v", &["n3"]), 3),
         ("priority", |s, _| s.nodes.get_mut(&3).unwrap().priority = 101, 3),
         ("unable", |_, l| unable(l, "v", &[4]), 2),
         ("failing check", |s, l| fails(s, l, &[4]), 2),
         ("no site", |s, _| s.nodes.get_mut(&1).unwrap().site = None, 2),
-        ("an older member", |_, l| l.oldest = Feature::Replicas.since(), 2),
     ];
     for (case, setup, expected) in cases {
         let (mut state, mut ledger) =
-            (cluster(), Ledger { oldest: Feature::Sites.since(), ..Ledger::default() });
+            (cluster(), Ledger::default());
         for id in [1, 4] {
             state.nodes.get_mut(&id).unwrap().site = Some("paris".into());
         }

@@ -6,7 +6,7 @@ fn hello(epoch: u64, commands: u64, hash: &str) -> Hello {
     Hello {
         round: Round { by: Member { node: 1, pid: 1 }, count: 1 },
         program: String::new(),
-        format: None,
+        format: 5,
         age: Age { epoch, commands, begun: epoch, version: 10 },
         hash: hash.to_owned(),
         holds: BTreeMap::new(),
@@ -29,8 +29,8 @@ fn hello(epoch: u64, commands: u64, hash: &str) -> Hello {
         restored: false,
         accepts_loss: false,
         copies: BTreeMap::new(),
-        impairments: Some(BTreeMap::new()),
-        guarded: Some(BTreeMap::new()),
+        impairments: BTreeMap::new(),
+        guarded: BTreeMap::new(),
         standby_units: BTreeMap::new(),
         mute: BTreeSet::new(),
         lease: None,
@@ -54,21 +54,9 @@ fn the_newest_state_wins_and_is_sent_to_the_others() {
 
 #[test]
 fn a_state_without_newer_settings_does_not_win() {
-    let old = Hello { program: "0.1.0".to_owned(), ..hello(1, 1, "x") };
+    let old = Hello { format: 4, ..hello(1, 1, "x") };
     assert_eq!(judged(&[old.clone(), hello(1, 1, "y"), hello(1, 1, "y")]), Some((2, true)));
-    assert_eq!(
-        judged(&[old.clone(), hello(1, 1, "x"), hello(0, 9, "z")]),
-        Some((1, true)),
-        "no such settings"
-    );
     assert_eq!(judged(&[old, hello(0, 9, "y")]), Some((1, true)));
-}
-
-#[test]
-fn the_member_that_reads_the_newest_format_is_the_donor_unless_one_announces_none() {
-    let reads = |format, hash| Hello { format, ..hello(1, 1, hash) };
-    assert_eq!(judged(&[reads(Some(3), "x"), reads(Some(4), "y"), reads(Some(5), "z")]), Some((3, true)));
-    assert_eq!(judged(&[reads(None, "x"), reads(Some(3), "y")]), Some((1, true)), "as 0.2.0 chooses");
 }
 
 #[test]

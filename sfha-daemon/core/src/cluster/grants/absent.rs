@@ -6,8 +6,6 @@
 
 use std::time::Duration;
 
-use sfha_proto::compat::Feature;
-
 use super::Grants;
 use crate::agreement::ledger::Slot;
 use crate::cluster::log::proposals::Proposals;
@@ -38,8 +36,7 @@ impl Grants {
         let may_propose = cx.membership.is_established()
             && cx.membership.is_coordinator()
             && !proposals.has_own(is_fencing);
-        // Older versions would give resources to such a node as soon as it is back.
-        if !may_propose || !self.ledger.all_have(Feature::Absences) {
+        if !may_propose {
             return None;
         }
         let fencing = &cx.state.fencing;
@@ -54,12 +51,11 @@ impl Grants {
             return None;
         }
         let longest = cx.state.services.keys().map(|name| self.unit_delay(name)).max();
-        let is_worth_it =
-            cx.membership.lease.is_in_use() && !cx.membership.rounds.lacks(node, Feature::CautiousReturn);
-        let longest = longest.or(is_worth_it.then_some(Duration::ZERO))?;
+        let returns_cautiously = cx.membership.lease.is_in_use();
+        let longest = longest.or(returns_cautiously.then_some(Duration::ZERO))?;
         let lease_end = self.last_lease_end(cx).ok()?.unwrap_or_default();
         // With fencing, no timed wait protects against a node that returns without asking for its record.
-        if cx.state.stonith.enabled && !is_worth_it {
+        if cx.state.stonith.enabled && !returns_cautiously {
             return None;
         }
         Some((node, self.takeovers.nothing_runs_elsewhere_from(cx)?.max(lease_end) + longest))

@@ -5,7 +5,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use sfha_proto::compat::Feature;
 use sfha_proto::{ErrorCode, Failure};
 
 use super::Grants;
@@ -66,7 +65,7 @@ pub(crate) fn settings(state: &ClusterState) -> FencingSettings {
 }
 
 /// Whether a fencing device may be about to power `node` off. Placement ignores this, because it has to give the same
-/// result as in older releases.
+/// result as in 0.5.0.
 pub(crate) fn awaits_power_off(state: &ClusterState, node: NodeId) -> bool {
     let record = state.fencing.records.get(&node).filter(|_| state.stonith.gates());
     record.is_some_and(|record| match record.phase {
@@ -281,7 +280,6 @@ impl Grants {
     }
 
     pub(crate) fn report_to_fencing(&mut self, cx: &GroupContext<'_>, proposals: &Proposals, now: Time) {
-        self.fencing.coordinator.set_oldest(self.ledger.oldest);
         let known = &self.fencing.coordinator.group().nodes;
         let nodes = &cx.state.nodes;
         if known.len() != nodes.len() || !nodes.iter().all(|(id, node)| known.get(id) == Some(&node.name)) {
@@ -345,9 +343,7 @@ impl Grants {
         let two_node = cx.state.nodes.len() == 2 && cx.state.corosync.qdevice.is_none();
         let down = cx.membership.group.down();
         let is_in_ring = |id: &NodeId| cx.membership.group.is_online(*id) && !down.contains(id);
-        // It answers no notices: no member knows whether it is only restarting.
-        let is_old = |id: &NodeId| cx.membership.rounds.lacks(*id, Feature::Presence);
-        let may_restart = |id: &NodeId| !members.contains(id) && (is_in_ring(id) || is_old(id));
+        let may_restart = |id: &NodeId| !members.contains(id) && is_in_ring(id);
         let without_daemon = cx.state.nodes.keys().copied().filter(may_restart).collect();
         let known = self.fencing.coordinator.group();
         let same = (&known.members, known.quorate, known.leader, known.two_node, &known.holding)

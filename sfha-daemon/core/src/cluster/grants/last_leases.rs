@@ -7,8 +7,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use sfha_proto::compat::Feature;
-
 use super::Grants;
 use crate::action::Action;
 use crate::agreement::leases::UnitLeases;
@@ -87,7 +85,7 @@ impl Grants {
         for (name, service) in services.filter(|_| is_operational) {
             match ledger.slots.get(name) {
                 Some(Slot::Held { node, .. } | Slot::Lost { node: Some(node) }) => {
-                    let lease_ms = ledger.leases.as_ref().and_then(|leases| leases.get(name, *node));
+                    let lease_ms = ledger.leases.get(name, *node);
                     has_changed |= last.given(&service.unit, lease_ms, now);
                 }
                 Some(Slot::Free) => drop(last.doubted.remove(&service.unit)),
@@ -98,10 +96,10 @@ impl Grants {
         for (unit, _) in last.doubted.extract_if(.., |_, at| *at <= now) {
             last.own.remove(&unit);
         }
-        // A member without a guard may get any service.
-        if is_operational && (!ledger.all_have(Feature::Guard) || last.own.len() > state.services.len()) {
+        // A member that is too old may run any service without a guard.
+        if is_operational && (ledger.is_disputed || last.own.len() > state.services.len()) {
             let is_used = |unit: &String| state.services.values().any(|service| service.unit == *unit);
-            last.own.retain(|unit, _| ledger.all_have(Feature::Guard) && is_used(unit));
+            last.own.retain(|unit, _| !ledger.is_disputed && is_used(unit));
         }
         if has_changed || last.own.len() != remembered {
             out.push(Action::StoreLeases { leases: self.last_leases.own.clone() });

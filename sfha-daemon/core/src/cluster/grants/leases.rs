@@ -43,7 +43,7 @@ impl Grants {
     /// The lease of a service on a node that is not in the ring. On others, what stops the services of a dead daemon
     /// renews their leases.
     fn lease_on(&self, cx: &GroupContext<'_>, name: &str, node: NodeId) -> Option<Duration> {
-        let lease = self.ledger.leases.as_ref()?.get(name, node)?;
+        let lease = self.ledger.leases.get(name, node)?;
         (!cx.membership.group.is_online(node)).then(|| Duration::from_millis(lease))
     }
 }

@@ -5,8 +5,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
 
-use sfha_proto::compat::Feature;
-
 use crate::agreement::ledger::{Ledger, Slot};
 use crate::agreement::message::{Failures, GroupMessage, Hello};
 use crate::agreement::placement::{Plan, Ranks};
@@ -82,9 +80,7 @@ impl AgreedLedger {
 
     /// The daemon of that node has died. What stops its services there also renews their leases.
     pub(super) fn daemon_died(&mut self, node: NodeId) {
-        if let Some(leases) = &mut self.ledger.leases {
-            leases.end_all_of(node);
-        }
+        self.ledger.leases.end_all_of(node);
     }
 
     /// Resources that were just added are free.
@@ -163,10 +159,7 @@ impl AgreedLedger {
                 // The service is kept where it is. Otherwise it would move to the preferred node with its group, fail
                 // there again, and bring the group back.
                 let is_critical = state.services.get(&name).is_some_and(|it| it.critical);
-                if is_critical
-                    && self.ledger.all_have(Feature::KeptFailures)
-                    && self.ledger.rests_on(state, &name, from)
-                {
+                if is_critical && self.ledger.rests_on(state, &name, from) {
                     self.ledger.kept.insert(name);
                 }
             }
@@ -179,14 +172,11 @@ impl AgreedLedger {
             }
             GroupMessage::Conflict { name, by } => self.ledger.claimed(&name, by),
             GroupMessage::Impaired { name, impairment } => {
-                if let Some(impairments) = &mut self.ledger.impairments {
-                    impairments.set(&name, from, impairment);
-                }
+                self.ledger.impairments.set(&name, from, impairment)
             }
             GroupMessage::Guarded { name, lease_ms } => {
-                let is_holder = self.ledger.is_held_by(&name, from);
-                if let Some(leases) = self.ledger.leases.as_mut().filter(|_| is_holder) {
-                    leases.set(&name, from, lease_ms);
+                if self.ledger.is_held_by(&name, from) {
+                    self.ledger.leases.set(&name, from, lease_ms);
                 }
             }
             GroupMessage::StandbyUnit { name, state } => {
@@ -203,9 +193,8 @@ impl AgreedLedger {
                 self.ledger.copies.entry(name).or_default().insert(from, *report);
             }
             GroupMessage::Followers { name, nodes } => {
-                let counts = self.ledger.is_held_by(&name, from) && state.has_two_roles(&name);
-                if let Some(followers) = self.ledger.followers.as_mut().filter(|_| counts) {
-                    followers.insert(name, nodes);
+                if self.ledger.is_held_by(&name, from) && state.has_two_roles(&name) {
+                    self.ledger.followers.insert(name, nodes);
                 }
             }
             GroupMessage::Condition(condition) => match condition.weakness() {
@@ -233,9 +222,7 @@ impl AgreedLedger {
 
     /// An operator moves a resource. What failed on that node before no longer counts.
     fn move_to(&mut self, name: String, to: NodeId) {
-        if let Some(impairments) = &mut self.ledger.impairments {
-            impairments.recovered(&name, to);
-        }
+        self.ledger.impairments.recovered(&name, to);
         self.ledger.failed(&name, to, Failures::default());
         match self.ledger.slots.get_mut(&name) {
             Some(Slot::Held { node, to: goal, .. }) => *goal = (*node != to).then_some(to),

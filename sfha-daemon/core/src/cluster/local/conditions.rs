@@ -2,8 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use sfha_proto::compat::Feature;
-
 use super::Local;
 use crate::agreement::condition::Condition;
 use crate::agreement::message::GroupMessage;
@@ -56,10 +54,9 @@ impl Conditions {
         self.reported.insert(from, condition);
     }
 
-    /// New members know no reports, and one may have been lost. Beside an older member, none is updated.
+    /// New members know no reports, and one may have been lost.
     pub(super) fn new_round(&mut self, cx: &GrantContext<'_>) {
-        let (members, are_sent) = (cx.membership.rounds.members(), cx.ledger.all_have(Feature::Conditions));
-        self.reported.retain(|member, _| are_sent && members.contains(member));
+        self.reported.retain(|member, _| cx.membership.rounds.members().contains(member));
         self.is_unreported = self.was_impaired;
     }
 
@@ -78,10 +75,7 @@ impl Local {
         if stopped != self.conditions.own.stopped {
             self.conditions.change_own().stopped = stopped;
         }
-        if self.conditions.is_unreported
-            && cx.membership.rounds.is_in_step()
-            && cx.ledger.all_have(Feature::Conditions)
-        {
+        if self.conditions.is_unreported && cx.membership.rounds.is_in_step() {
             self.conditions.is_unreported = false;
             cx.send(out, GroupMessage::Condition(Box::new(self.conditions.own.clone())));
         }

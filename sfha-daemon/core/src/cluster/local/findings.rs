@@ -11,7 +11,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use sfha_proto::compat::Feature;
 use sfha_proto::status::Remains;
 
 use super::Local;
@@ -96,10 +95,8 @@ impl Findings {
         if self.probing.contains_key(name) {
             return Some(cx.me);
         }
-        let has_answered = |node: &NodeId| {
-            self.reports.get(name).is_some_and(|reports| reports.contains_key(node))
-                || cx.membership.rounds.lacks(*node, Feature::Probes)
-        };
+        let has_answered =
+            |node: &NodeId| self.reports.get(name).is_some_and(|reports| reports.contains_key(node));
         cx.membership.daemons().iter().copied().find(|node| !has_answered(node))
     }
 }

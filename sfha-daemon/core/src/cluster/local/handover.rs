@@ -27,7 +27,7 @@ use crate::probing::notice::Handover;
 /// Handovers since the members agreed last.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Handovers {
-    /// The round in which they agreed; `None` if a member does not support handovers.
+    /// The round in which they agreed.
     round: Option<Round>,
     /// How often each resource was released since then.
     releases: BTreeMap<String, u64>,
@@ -44,8 +44,8 @@ struct Early {
 
 impl Handovers {
     /// The members have agreed on a ledger.
-    pub(crate) fn new_ledger(&mut self, round: Round, supported: bool) {
-        self.round = supported.then_some(round);
+    pub(crate) fn new_ledger(&mut self, round: Round) {
+        self.round = Some(round);
         self.releases.clear();
     }
 

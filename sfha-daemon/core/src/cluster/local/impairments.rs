@@ -17,8 +17,6 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use sfha_proto::compat::Feature;
-
 use super::holding::Held;
 use crate::agreement::impairments::{Impairment, severity};
 use crate::agreement::ledger::Ledger;
@@ -59,7 +57,7 @@ struct Lack {
 impl OwnImpairments {
     /// What that node has reported.
     pub(crate) fn of(node: NodeId, ledger: &Ledger, now: Time) -> Self {
-        let impairments = ledger.impairments.iter().flat_map(|impairments| impairments.of_node(node));
+        let impairments = ledger.impairments.of_node(node);
         let lack = |impairment: &Impairment| Lack {
             impairment: Some(impairment.clone()),
             since: now,
@@ -101,9 +99,7 @@ impl OwnImpairments {
             if impairment != Some(Impairment::Interface) && cx.ledger.is_unable(&name, cx.me) {
                 cx.send(out, GroupMessage::Failures { name: name.clone(), failures: Failures::default() });
             }
-            if cx.ledger.all_have(Feature::Impairments) {
-                cx.send(out, GroupMessage::Impaired { name, impairment });
-            }
+            cx.send(out, GroupMessage::Impaired { name, impairment });
         }
         self.0.retain(|_, lack| lack.impairment.is_some() || lack.reported.is_some());
     }

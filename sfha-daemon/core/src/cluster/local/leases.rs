@@ -13,8 +13,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use sfha_proto::compat::Feature;
-
 use super::holding::{Held, Hold, Phase};
 use crate::action::Action;
 use crate::agreement::ledger::Ledger;
@@ -38,9 +36,11 @@ pub(crate) struct OwnLeases {
 impl OwnLeases {
     /// What that node has reported.
     pub(crate) fn of(node: NodeId, ledger: &Ledger) -> Self {
-        let names = ledger.slots.keys().filter_map(|name| Some((name, ledger.leases.as_ref()?)));
-        let guarded: BTreeMap<String, u64> =
-            names.filter_map(|(name, leases)| Some((name.clone(), leases.get(name, node)?))).collect();
+        let guarded: BTreeMap<String, u64> = ledger
+            .slots
+            .keys()
+            .filter_map(|name| Some((name.clone(), ledger.leases.get(name, node)?)))
+            .collect();
         Self { reported: guarded.clone(), guarded, over: BTreeMap::new() }
     }
 
@@ -112,7 +112,7 @@ impl OwnLeases {
         // Whatever ended the others was reported and ends their leases.
         let OwnLeases { guarded, reported, .. } = self;
         reported.retain(|name, _| held.get(name).is_some_and(runs));
-        if !cx.ledger.all_have(Feature::Guard) || guarded == reported {
+        if guarded == reported {
             return;
         }
         let new = guarded.iter().filter(|(name, ms)| {

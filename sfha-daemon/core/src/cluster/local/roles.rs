@@ -19,7 +19,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use sfha_proto::compat::Feature;
 use sfha_proto::status::ResourceProblem;
 
 use super::Local;
@@ -234,9 +233,7 @@ impl StandbyUnits {
                 Some(shown) => drop(self.reported.insert(name.clone(), shown)),
                 None => drop(self.reported.remove(name)),
             }
-            if cx.ledger.all_have(Feature::StandbyUnits) {
-                cx.send(out, GroupMessage::StandbyUnit { name: name.clone(), state: shown });
-            }
+            cx.send(out, GroupMessage::StandbyUnit { name: name.clone(), state: shown });
         }
     }
 }

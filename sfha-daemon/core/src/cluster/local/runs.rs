@@ -6,13 +6,10 @@
 //! | that the service runs here | on most disks | before it starts the service |
 //! | which nodes are behind | on most disks | when one is away, is in standby, or its standby unit fails |
 //! | which nodes follow, and are no longer behind | in the ledger | when their standby unit has been active for [`CATCH_UP_TIME`] |
-//!
-//! Nothing is recorded while a node lacks [`Feature::LastRuns`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use sfha_proto::compat::Feature;
 use sfha_proto::status::ResourceProblem;
 
 use super::holding::Held;
@@ -80,7 +77,7 @@ impl Run {
 impl Runs {
     /// What that node has reported.
     pub(crate) fn of(node: NodeId, ledger: &Ledger, state: &ClusterState) -> Self {
-        let own = ledger.followers.iter().flatten().filter(|(name, _)| ledger.is_held_by(name, node));
+        let own = ledger.followers.iter().filter(|(name, _)| ledger.is_held_by(name, node));
         let run = |(name, nodes): (&String, &BTreeSet<NodeId>)| {
             (name.clone(), Run { followers: nodes.clone(), ..Run::after(state.last_runs.get(name)) })
         };
@@ -122,7 +119,7 @@ impl Runs {
 
     /// Whether a resource may start as far as its record goes.
     pub(super) fn is_start_recorded(&self, cx: &GrantContext<'_>, name: &str) -> bool {
-        !records_runs(cx, name) || self.stored.contains(name)
+        !cx.state.has_two_roles(name) || self.stored.contains(name)
     }
 
     pub(super) fn started(&mut self, name: &str) {
@@ -186,10 +183,6 @@ fn records(command: &Command, name: &str) -> bool {
     matches!(command, Command::RecordRun { service, .. } if service == name)
 }
 
-fn records_runs(cx: &GrantContext<'_>, name: &str) -> bool {
-    cx.state.has_two_roles(name) && cx.membership.outdated_node(cx, Feature::LastRuns.format()).is_none()
-}
-
 fn report_run(
     cx: &GrantContext<'_>,
     proposals: &mut Proposals,
@@ -198,17 +191,14 @@ fn report_run(
     run: &mut Run,
     now: Time,
 ) {
-    if cx.membership.is_operational()
-        && cx.ledger.all_have(Feature::LastRuns)
-        && run.reported.as_ref() != Some(&run.followers)
-    {
+    if cx.membership.is_operational() && run.reported.as_ref() != Some(&run.followers) {
         run.reported = Some(run.followers.clone());
         cx.send(out, GroupMessage::Followers { name: name.to_owned(), nodes: run.followers.clone() });
     }
     let own = own_run(cx, &run.behind);
     let is_due = cx.state.last_runs.get(name) != Some(&own)
         && cx.membership.is_established()
-        && records_runs(cx, name)
+        && cx.state.has_two_roles(name)
         && !proposals.has_unapplied(|command| records(command, name));
     if is_due {
         record_run(cx, proposals, out, name, own, now);

@@ -115,7 +115,7 @@ pub(crate) fn refusal(cx: &GroupContext<'_>) -> Option<Failure> {
         return Some(ErrorCode::NoDaemon.into());
     }
     if cx.membership.is_quorate() {
-        return None;
+        return cx.membership.old_member(cx);
     }
     let failure = Failure::new(ErrorCode::NoQuorum);
     Some(match cx.membership.votes() {

@@ -172,9 +172,9 @@ impl Proposals {
         let unsent = self.open.iter().filter(|(_, own)| !own.sent && applies(cx, &own.command));
         let due: Vec<u64> = unsent.map(|(seq, _)| *seq).collect();
         for seq in &due {
-            // An older node may have joined since the operator asked.
-            if let Some(Proposal { request: Some(request), command, .. }) = self.open.get(seq)
-                && let Some(failure) = cx.membership.outdated_node(cx, cx.state.format_for(command))
+            // A node that is too old may have joined since the operator asked.
+            if let Some(Proposal { request: Some(request), .. }) = self.open.get(seq)
+                && let Some(failure) = cx.membership.old_member(cx)
             {
                 out.answer(*request, Err(failure));
                 self.open.remove(seq);

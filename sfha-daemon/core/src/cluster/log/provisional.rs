@@ -5,10 +5,7 @@
 //! they record holds as long as the members stay the same, since no other side can have quorum meanwhile. The next
 //! round discards the copy, and a node that is still missing is fenced again. If the disks recover first, it is stored.
 
-use sfha_proto::compat::{Feature, Release};
-
 use crate::cluster::membership::GroupContext;
-use crate::state::ClusterState;
 use crate::state::command::Command;
 
 /// Whether the group applies such a command now. The same on all members at the same point of the order.
@@ -19,9 +16,4 @@ pub(crate) fn applies(cx: &GroupContext<'_>, command: &Command) -> bool {
             Command::Fencing { .. } => cx.state.is_provisional(),
             _ => false,
         }
-}
-
-/// `oldest`: the release of the oldest member, which has to apply the commands like all others.
-pub(crate) fn may_fence_provisionally(state: &ClusterState, oldest: Release) -> bool {
-    state.stonith.enabled && oldest.has(Feature::ProvisionalFencing)
 }

@@ -6,7 +6,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use sfha_proto::compat::{Feature, Release};
 use sfha_proto::{ErrorCode, Failure};
 
 use super::Log;
@@ -32,10 +31,9 @@ pub(crate) struct Restored {
 }
 
 impl Restored {
-    /// Returns whether the round has to end with a snapshot. Older versions count every disk, and all must count alike.
-    pub(crate) fn merge(&mut self, hellos: &BTreeMap<Member, Hello>, oldest: Release) -> bool {
-        let is_known = oldest.has(Feature::RestoredDisks);
-        let restored = hellos.iter().filter(|(_, hello)| is_known && hello.restored);
+    /// Returns whether the round has to end with a snapshot.
+    pub(crate) fn merge(&mut self, hellos: &BTreeMap<Member, Hello>) -> bool {
+        let restored = hellos.iter().filter(|(_, hello)| hello.restored);
         self.members = restored.map(|(member, _)| member.node).collect();
         self.is_loss_accepted = !self.members.is_empty() && hellos.values().any(|hello| hello.accepts_loss);
         self.is_loss_accepted

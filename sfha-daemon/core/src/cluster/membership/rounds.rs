@@ -12,7 +12,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use sfha_proto::compat::{Feature, Release};
+use sfha_proto::compat::Release;
 use sfha_proto::status::StateVersion;
 
 use super::Membership;
@@ -269,9 +269,13 @@ impl Rounds {
         (self.silent_since, self.waits_since) = (None, None);
     }
 
-    /// That node ran a release without this feature when it last reported.
-    pub(crate) fn lacks(&self, node: NodeId, feature: Feature) -> bool {
-        self.version(node).is_some_and(|it| !it.release.has(feature))
+    /// The nodes that were too old when they last reported.
+    pub(super) fn old_nodes(&self) -> impl Iterator<Item = (NodeId, &Versions)> {
+        self.versions.iter().filter(|(_, it)| it.release.is_too_old()).map(|(node, it)| (*node, it))
+    }
+
+    pub(super) fn old_member(&self) -> Option<(NodeId, &Versions)> {
+        self.old_nodes().find(|(node, _)| self.daemons.contains(node))
     }
 }
 

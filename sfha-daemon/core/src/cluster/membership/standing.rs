@@ -43,6 +43,8 @@ pub(crate) enum Doubt {
     Leaving,
     /// This node may be the one that has to [step out](super::stepping_out).
     BrokenPath,
+    /// A member runs a release that is too old, and may take what the ledger gives to this node.
+    OldMember,
 }
 
 impl Membership {
@@ -69,6 +71,8 @@ impl Membership {
             Standing::Keep(Doubt::Leaving)
         } else if self.stepping_out.awaits_verdict() {
             Standing::Keep(Doubt::BrokenPath)
+        } else if self.rounds.old_member().is_some() {
+            Standing::Keep(Doubt::OldMember)
         } else {
             Standing::Take
         }

@@ -72,7 +72,7 @@ impl Moves {
         }
     }
 
-    /// Moves what an operator wants. Each new node gets its own message: that is all that older versions understand.
+    /// Moves what an operator wants.
     pub(crate) fn begin(
         &mut self,
         cx: &GrantContext<'_>,
@@ -287,9 +287,7 @@ fn legs(cx: &GrantContext<'_>, wanted: &MoveRequest) -> Result<BTreeMap<String, 
 /// The ledger in which these nodes have recovered.
 fn ledger_trusting<'a>(cx: &GrantContext<'_>, nodes: impl Iterator<Item = &'a NodeId>) -> Ledger {
     let mut ledger = Ledger::clone(cx.ledger);
-    if let Some(impairments) = &mut ledger.impairments {
-        nodes.for_each(|node| cx.state.vips.keys().for_each(|name| impairments.recovered(name, *node)));
-    }
+    nodes.for_each(|node| cx.state.vips.keys().for_each(|name| ledger.impairments.recovered(name, *node)));
     ledger
 }
 

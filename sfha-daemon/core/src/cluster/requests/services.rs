@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use sfha_proto::compat::Feature;
 use sfha_proto::{ErrorCode, Failure};
 
 use crate::action::Answered;
@@ -26,8 +25,7 @@ impl ServiceRequests {
         request: u64,
         name: String,
     ) {
-        // An older node would keep its failures, and know another ledger than the others.
-        let refusal = cannot_ask(cx, &name, Feature::CleanUp);
+        let refusal = cannot_ask(cx, &name);
         self.ask_group(
             proposals,
             out,
@@ -46,9 +44,8 @@ impl ServiceRequests {
         request: u64,
         name: String,
     ) {
-        let refusal = (cannot_ask(cx, &name, Feature::OneResource))
-            .or_else(|| cx.state.check_unmaintained(&name).err())
-            .or_else(|| {
+        let refusal =
+            cannot_ask(cx, &name).or_else(|| cx.state.check_unmaintained(&name).err()).or_else(|| {
                 (!cx.ledger.is_active(&name)).then(|| already("not-running").with("name", name.as_str()))
             });
         self.ask_group(
@@ -97,7 +94,7 @@ impl ServiceRequests {
     }
 }
 
-fn cannot_ask(cx: &GrantContext<'_>, name: &str, feature: Feature) -> Option<Failure> {
+fn cannot_ask(cx: &GrantContext<'_>, name: &str) -> Option<Failure> {
     if let Some(failure) = refusal(cx) {
         return Some(failure);
     }
@@ -105,8 +102,6 @@ fn cannot_ask(cx: &GrantContext<'_>, name: &str, feature: Feature) -> Option<Fai
         return Some(ErrorCode::Synchronising.into());
     }
     // A service that was removed can still fail to stop.
-    if !cx.state.services.contains_key(name) && !cx.ledger.stuck.contains_key(name) {
-        return Some(not_found("service", name));
-    }
-    cx.membership.outdated_node(cx, feature.format())
+    (!cx.state.services.contains_key(name) && !cx.ledger.stuck.contains_key(name))
+        .then(|| not_found("service", name))
 }

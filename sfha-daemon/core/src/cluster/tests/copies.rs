@@ -9,7 +9,6 @@ use crate::agreement::impairments::Impairment;
 use crate::config::fencing_settings::{FencingSettings, Level};
 use crate::config::resources::Configured;
 use crate::ids::NodeId;
-use crate::state::EXTENDED_STATE_FORMAT;
 use crate::state::last_run::LastRun;
 use crate::{Command, Event, UnitState};
 
@@ -201,28 +200,4 @@ fn it_does_not_start_before_most_disks_know_where() {
     lab.disks.insert(3, lab.nodes[&3].state().clone());
     lab.pass(1000);
     assert_eq!(lab.holders("app"), [2]);
-}
-
-#[test]
-fn nothing_is_recorded_until_every_node_reads_it() {
-    let mut lab = Lab::off(3);
-    lab.previous.insert(3);
-    lab.form(&[1, 2, 3]);
-    (1..=3).for_each(|id| lab.start(id));
-    lab.propose(1, 1, Command::AddService { name: "app".into(), service: Box::new(service()), check: None });
-    assert_eq!((lab.holders("app"), lab.disks[&1].format), (vec![1], EXTENDED_STATE_FORMAT));
-
-    let run = LastRun { node: 1, behind: [].into() };
-    lab.propose(1, 2, Command::RecordRun { service: "app".into(), run });
-    let failure = lab.answers[&2].clone().unwrap_err();
-    let named = (&failure.details["name"], &failure.details["program"]);
-    assert_eq!((failure.code, named), (ErrorCode::NodeOutdated, (&"n3".into(), &"0.2.0".into())));
-
-    lab.kill(3);
-    assert_eq!(lab.disks[&1].format, EXTENDED_STATE_FORMAT, "while it is away");
-    lab.previous.clear();
-    lab.start(3);
-    assert_eq!((lab.disks[&3].format, lab.disks[&3].last_runs["app"].node), (3, 1));
-    lab.propose(1, 3, Command::RemoveService { name: "app".into() });
-    assert!(lab.disks[&3].last_runs.is_empty());
 }

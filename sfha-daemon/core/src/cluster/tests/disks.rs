@@ -91,13 +91,3 @@ fn a_node_that_left_in_order_is_not_fenced_when_that_is_forgotten() {
     lab.pass(15_000);
     assert_eq!(calls(&lab), []);
 }
-
-#[test]
-fn nothing_is_provisional_beside_a_version_that_would_not_apply_it() {
-    let mut lab = lab(3);
-    lab.previous.insert(3);
-    lab.slow.insert((3, Slow::Persist));
-    cut_off(&mut lab, 1, &[2, 3]);
-    lab.pass(5000);
-    assert_eq!(calls(&lab), []);
-}

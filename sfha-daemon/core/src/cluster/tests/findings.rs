@@ -81,18 +81,6 @@ fn a_tolerated_resource_is_reported_until_a_probe_no_longer_finds_it() {
 }
 
 #[test]
-fn no_member_waits_for_the_probe_of_a_version_that_has_none() {
-    let mut lab = lab(|_| {});
-    add_fs(&mut lab, 1, "/dev/a", Elsewhere::Stop);
-    lab.leave(3);
-    lab.old.insert(3);
-    lab.slow.insert((3, Slow::Probe));
-    lab.start(3);
-    move_to(&mut lab, 2, 2, &["fs"]);
-    assert_eq!(lab.holders("fs"), [2]);
-}
-
-#[test]
 fn a_stray_unit_that_fails_to_stop_remains_one() {
     let mut lab = lab(|_| {});
     lab.slow.insert((3, Slow::Stop));

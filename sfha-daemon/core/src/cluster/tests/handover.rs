@@ -69,18 +69,6 @@ fn whoever_is_told_nothing_takes_it_when_the_group_says_so() {
     assert_eq!(lab.done, before);
 }
 
-/// An older one would give the VIP to whoever it belongs to by then.
-#[test]
-fn nobody_is_named_where_a_member_does_not_go_by_that() {
-    let mut lab = Lab::new(3);
-    lab.old.insert(3);
-    lab.kill(3);
-    lab.start(3);
-    lab.tell(3, Event::Move { request: 1, to: Some(2), names: BTreeSet::new() });
-    lab.settle();
-    assert_eq!((lab.holders("a"), &*lab.direct.handovers), (vec![2], &[][..]));
-}
-
 /// There and back again: the first word is about another time that the same node had it.
 #[test]
 fn a_hand_over_counts_once() {

@@ -117,10 +117,8 @@ pub(super) struct Lab {
     /// Calls of drivers that were not answered: who called, for which node, and what for.
     pub(super) calls: Vec<(NodeId, RunId, NodeId, PowerCall)>,
     pub(super) direct: DirectMessages,
-    /// Nodes that run sfha 0.1.0 from their next start on.
+    /// Nodes that introduce themselves as sfha 0.4.0.
     pub(super) old: BTreeSet<NodeId>,
-    /// Nodes that introduce themselves as sfha 0.2.0.
-    pub(super) previous: BTreeSet<NodeId>,
     pub(super) provider: super::carriers::Provider,
     pub(super) copies: super::replication::Copies,
     /// Holders send heartbeats while time passes.
@@ -187,7 +185,6 @@ impl Lab {
             calls: Vec::new(),
             direct: DirectMessages::default(),
             old: BTreeSet::new(),
-            previous: BTreeSet::new(),
             provider: Default::default(),
             copies: Default::default(),
             heartbeats: false,
@@ -227,8 +224,7 @@ impl Lab {
     }
 
     fn begin(&mut self, id: NodeId) {
-        let settings =
-            Settings { me: id, program: if self.old.contains(&id) { "0.1.0" } else { "test" }.into() };
+        let settings = Settings { me: id, program: "test".into() };
         self.nodes.insert(id, Cluster::new(settings, self.disks[&id].clone()));
         self.began_ms.insert(id, self.now_ms);
         self.on.insert(id, BTreeSet::new());

@@ -185,23 +185,6 @@ fn in_maintenance_a_vip_without_a_link_stays() {
     assert_eq!(lab.holders("a"), [2]);
 }
 
-/// A member on 0.1.0 would place the VIP elsewhere than the others.
-#[test]
-fn links_count_once_all_members_report_them() {
-    let mut lab = Lab::off(3);
-    lab.old.insert(3);
-    lab.form(&[1, 2, 3]);
-    for id in [1, 2, 3] {
-        lab.start(id);
-    }
-    link(&mut lab, 1, false);
-    lab.pass(2000);
-    assert_eq!(lab.holders("a"), [1]);
-    lab.leave(3);
-    lab.pass(2000);
-    assert_eq!(lab.holders("a"), [2]);
-}
-
 fn any_lack() -> impl Strategy<Value = Option<Impairment>> {
     prop_oneof![
         3 => Just(None),

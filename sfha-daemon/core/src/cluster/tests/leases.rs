@@ -9,9 +9,8 @@ const LEASE: u64 = 1500;
 const MARGIN: u64 = 250;
 
 /// The services `db` and `web`, which starts after `db`, and `alone`, all on node 1.
-fn lab_of(nodes: NodeId, old: &[NodeId]) -> Lab {
+fn lab_of(nodes: NodeId) -> Lab {
     let mut lab = Lab::off(nodes);
-    lab.old.extend(old);
     let ids: Vec<NodeId> = (1..=nodes).collect();
     lab.form(&ids);
     ids.iter().for_each(|id| lab.start(*id));
@@ -29,7 +28,7 @@ fn lab_of(nodes: NodeId, old: &[NodeId]) -> Lab {
 }
 
 fn lab() -> Lab {
-    lab_of(3, &[])
+    lab_of(3)
 }
 
 fn guard(lab: &mut Lab, id: NodeId, names: &[&str], lease_ms: Option<u64>) {
@@ -102,19 +101,12 @@ fn a_node_that_takes_a_service_has_to_report_its_own_guard() {
 
 #[test]
 fn the_group_remembers_leases_after_other_changes_of_its_members() {
-    let mut lab = lab_of(4, &[]);
+    let mut lab = lab_of(4);
     guard(&mut lab, 1, &["alone"], Some(LEASE));
     lab.kill(4);
     lab.start(4);
     lab.pass(10_000);
     assert_eq!(waits(&mut lab, &[1], &["alone"]), [NODE_LOST + LEASE + MARGIN]);
-}
-
-#[test]
-fn an_old_version_in_the_group_means_the_long_wait() {
-    let mut lab = lab_of(3, &[3]);
-    guard(&mut lab, 1, &["alone"], Some(LEASE));
-    assert_eq!(waits(&mut lab, &[1], &["alone"]), [LONG]);
 }
 
 /// What stops the services of a dead daemon renews their leases meanwhile.
@@ -131,7 +123,7 @@ fn the_death_of_a_daemon_means_the_long_wait_even_if_its_node_is_lost_too() {
 /// A node that is lost with the holder may have taken the service with its last message.
 #[test]
 fn two_nodes_lost_at_once_mean_the_long_wait() {
-    let mut lab = lab_of(5, &[]);
+    let mut lab = lab_of(5);
     guard(&mut lab, 1, &["alone"], Some(LEASE));
     assert_eq!(waits(&mut lab, &[1, 5], &["alone"]), [LONG]);
 }

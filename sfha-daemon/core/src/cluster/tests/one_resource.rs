@@ -103,13 +103,6 @@ fn a_vip_leaves_a_node_in_standby_although_its_service_is_in_maintenance() {
 }
 
 #[test]
-fn settings_that_change_nothing_are_not_sent_to_a_node_that_cannot_read_them() {
-    let state = lab(&["n1", "n3"]).nodes[&1].state().clone();
-    let same = Command::Configure { revision: state.revision, configured: Box::new(state.configured()) };
-    assert_eq!(state.format_for(&same), sfha_proto::compat::Feature::OneResource.format());
-}
-
-#[test]
 fn a_group_only_goes_to_the_nodes_that_all_its_resources_allow() {
     let mut lab = lab(&["n1", "n3"]);
     ask(&mut lab, Event::Move { request: 2, to: Some(2), names: ["a".to_owned()].into() });
@@ -119,16 +112,4 @@ fn a_group_only_goes_to_the_nodes_that_all_its_resources_allow() {
     assert_eq!(active(&lab, &[1, 2, 3]), "|other|a app db fs");
     lab.propose(2, 4, Command::SetStandby { node: 3, standby: true });
     assert_eq!(active(&lab, &[1, 2, 3]), "|a fs other|");
-}
-
-#[test]
-fn a_node_with_an_earlier_version_prevents_all_of_it() {
-    let mut lab = lab(&[]);
-    lab.kill(3);
-    lab.previous.insert(3);
-    lab.start(3);
-    lab.propose(2, 2, stop("db", true));
-    lab.propose(2, 3, maintain(true));
-    ask(&mut lab, Event::Restart { request: 4, name: "db".into() });
-    assert_eq!([2, 3, 4].map(|request| lab.code(request)), [Some(ErrorCode::NodeOutdated); 3]);
 }

@@ -80,22 +80,6 @@ fn a_new_member_learns_the_conditions_and_that_of_a_lost_one_is_forgotten() {
     assert_eq!(obstacles(&lab, 1), "");
 }
 
-#[test]
-fn no_condition_is_sent_to_a_version_that_does_not_know_the_message() {
-    let mut lab = Lab::new(3);
-    add_service(&mut lab);
-    lab.kill(2);
-    lab.previous.insert(2);
-    lab.start(2);
-    lab.tell(3, guard_down());
-    lab.settle();
-    assert_eq!([1, 3].map(|viewer| obstacles(&lab, viewer)), ["", "s n3 no-guard"]);
-    lab.kill(2);
-    lab.previous.clear();
-    lab.start(2);
-    assert_eq!(obstacles(&lab, 1), "s n3 no-guard");
-}
-
 fn service(lab: &Lab, viewer: NodeId) -> ServiceStatus {
     lab.nodes[&viewer].status().services.remove(0)
 }

@@ -42,98 +42,6 @@ fn a_command_that_one_of_two_nodes_took_with_it_counts_for_the_other() {
 }
 
 #[test]
-fn a_setting_that_an_old_node_does_not_know_waits_for_its_upgrade() {
-    let mut lab = Lab::new(3);
-    let track = |lab: &Lab| {
-        let state = &lab.disks[&1];
-        let vip = Vip { track: vec!["eth1".to_owned()], ..Vip::new("10.0.0.103/24".parse().unwrap()) };
-        let configured = Configured { vips: [("t".to_owned(), vip)].into(), ..Configured::default() };
-        Command::Configure { revision: state.revision, configured: Box::new(configured) }
-    };
-    lab.kill(3);
-    lab.old.insert(3);
-    lab.start(3);
-    lab.propose(1, 1, track(&lab));
-    assert_eq!(lab.code(1), Some(ErrorCode::NodeOutdated));
-    lab.propose(1, 2, add_vip("c", 102));
-    assert!(lab.applied(2), "what it knows is accepted");
-    assert_eq!(lab.disks[&1].format, STATE_FORMAT);
-    lab.kill(3);
-    lab.old.clear();
-    lab.start(3);
-    lab.propose(1, 3, track(&lab));
-    assert!(lab.applied(3));
-    assert_eq!(lab.disks[&3].format, EXTENDED_STATE_FORMAT);
-}
-
-#[test]
-fn a_fencing_delay_set_to_its_default_needs_the_newer_format() {
-    let set = |always_delay: bool| {
-        let mut state = Lab::new(1).disks[&1].clone();
-        let mut configured = state.configured();
-        (configured.stonith.enabled, configured.stonith.safety.always_delay) = (true, always_delay);
-        let configured = Box::new(configured);
-        state.apply(&Command::Configure { revision: state.revision, configured }).unwrap();
-        (state.format, serde_json::to_string(&state.stonith).unwrap().contains("always_delay"))
-    };
-    assert_eq!(set(false), (STATE_FORMAT, false));
-    assert_eq!(set(true), (EXTENDED_STATE_FORMAT, true));
-}
-
-#[test]
-fn the_user_of_a_health_check_needs_the_newer_format() {
-    let format = |user: Option<&str>| {
-        let mut state = Lab::new(1).disks[&1].clone();
-        let check = serde_json::json!({"probe": {"type": "program", "command": ["/bin/true"], "user": user}});
-        let checks = [("c".to_owned(), serde_json::from_value(check).unwrap())].into();
-        let configured = Box::new(Configured { checks, ..Configured::default() });
-        state.apply(&Command::Configure { revision: state.revision, configured }).unwrap();
-        (state.format, serde_json::to_string(&state.checks).unwrap().contains("user"))
-    };
-    assert_eq!(format(None), (STATE_FORMAT, false));
-    assert_eq!(format(Some("postgres")), (EXTENDED_STATE_FORMAT, true));
-}
-
-/// A node on 0.1.0 would send placeholders as they are, and cannot read a group of devices.
-#[test]
-fn new_fencing_settings_need_the_newer_format() {
-    let format = |stonith: serde_json::Value| {
-        let mut state = Lab::new(1).disks[&1].clone();
-        let stonith = serde_json::from_value(stonith).unwrap();
-        let configured = Box::new(Configured { stonith, ..Configured::default() });
-        state.apply(&Command::Configure { revision: state.revision, configured }).unwrap();
-        state.format
-    };
-    let webhook = |url: &str| serde_json::json!({"webhook": {"fence_url": url, "method": "GET", "timeout_ms": 1}, "levels": ["webhook"]});
-    assert_eq!(format(webhook("http://x/{{node}}/{{action}}")), STATE_FORMAT);
-    for extended in [
-        webhook("http://x/{{server_id}}"),
-        serde_json::json!({"levels": [{"all": [{"agent": "a"}, {"agent": "b"}]}]}),
-        serde_json::json!({"nodes": {"n1": {"agents": {"a": {"plug": "3"}}}}}),
-    ] {
-        assert_eq!(format(extended.clone()), EXTENDED_STATE_FORMAT, "{extended}");
-    }
-}
-
-#[test]
-fn several_fingerprints_of_a_fencing_device_need_the_newer_format() {
-    let format = |pins: &[&str]| {
-        let mut state = Lab::new(1).disks[&1].clone();
-        let proxmox = serde_json::json!({
-            "api_urls": ["https://pve1:8006", "https://pve2:8006"], "token_id": "a@pve!b", "token_secret_file": "/s",
-            "trust": Trust::pinned(pins.iter().map(|pin| (*pin).to_owned()).collect()),
-        });
-        let proxmox = Some(serde_json::from_value(proxmox).unwrap());
-        let stonith = FencingSettings { proxmox, ..FencingSettings::off() };
-        let configured = Box::new(Configured { stonith, ..Configured::default() });
-        state.apply(&Command::Configure { revision: state.revision, configured }).unwrap();
-        state.format
-    };
-    assert_eq!(format(&["AA"]), STATE_FORMAT);
-    assert_eq!(format(&["AA", "BB"]), EXTENDED_STATE_FORMAT);
-}
-
-#[test]
 fn commands_are_refused_without_quorum() {
     let mut lab = Lab::new(3);
     lab.form(&[1]);
@@ -298,4 +206,23 @@ fn a_goal_that_is_gone_is_not_gone_to_when_it_is_back() {
     lab.propose(1, 3, Command::SetStandby { node: 3, standby: false });
     assert_eq!(lab.on[&3].len(), 0);
     assert_eq!(lab.code(1), Some(ErrorCode::NoCandidate));
+}
+
+#[test]
+fn every_request_is_refused_while_a_member_is_too_old() {
+    let mut lab = Lab::new(3);
+    lab.kill(3);
+    lab.old.insert(3);
+    lab.start(3);
+    lab.propose(1, 1, add_vip("c", 102));
+    lab.tell(1, Event::Move { request: 2, to: Some(2), names: BTreeSet::new() });
+    lab.settle();
+    for request in [1, 2] {
+        let failure = lab.answers[&request].clone().unwrap_err();
+        let named = (&failure.details["name"], &failure.details["program"]);
+        assert_eq!((failure.code, named), (ErrorCode::NodeOutdated, (&"n3".into(), &"0.4.0".into())));
+    }
+    lab.leave(3);
+    lab.propose(1, 3, add_vip("c", 102));
+    assert!(lab.applied(3), "its daemon has stopped");
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use sfha_proto::compat::Release;
 
 use super::View;
+use crate::agreement::impairments::Impairments;
 use crate::agreement::ledger::Ledger;
 use crate::agreement::message::Hello;
 use crate::cluster::log::restored::is_accept_loss;
@@ -17,16 +18,15 @@ impl View<'_> {
         Hello {
             round,
             program: self.program.to_owned(),
-            format: Some(Release::CURRENT.format()),
+            format: Release::CURRENT.format(),
             age: self.state.age(),
             hash: self.state.hash(),
             holds: self.local.held.keys(self, now),
             active: self.local.held.active(),
             // Each member reports what its own node lacks.
-            ledger: self.ledger.is_agreed().then(|| Ledger {
-                impairments: None,
-                followers: None,
-                oldest: Release::default(),
+            ledger: (self.ledger.is_agreed() && !self.ledger.is_disputed).then(|| Ledger {
+                impairments: Impairments::default(),
+                followers: BTreeMap::new(),
                 ..Ledger::clone(self.ledger)
             }),
             unbroken: self.membership.is_quorate_throughout()
@@ -43,8 +43,8 @@ impl View<'_> {
             strays: self.local.services.strays().clone(),
             leaving: self.membership.leaving.has_begun(),
             hands_over: true,
-            impairments: Some(self.local.impairments.reported()),
-            guarded: Some(guarded),
+            impairments: self.local.impairments.reported(),
+            guarded,
             standby_units: self.local.standby_units.reported().clone(),
             weakness: self.local.conditions.own().weakness(),
             copies: self.local.replication.reported(),

@@ -19,7 +19,6 @@ impl View<'_> {
             .or_else(|| self.cannot_accept_loss(command))
             .or_else(|| self.lacks_primary(command))
             .or_else(|| cannot_change_profile(self, command))
-            .or_else(|| self.membership.outdated_node(self, self.state.format_for(command)))
     }
 
     fn lacks_primary(&self, command: &Command) -> Option<Failure> {

@@ -1,6 +1,5 @@
 //! What resources wait for before they start, and until when: the answers of the functions that decide, as codes.
 
-use sfha_proto::compat::Feature;
 use sfha_proto::simulate::Unserved;
 use sfha_proto::status::{ClusterStatus, LongerWait, ResourceProblem, WaitCause, WaitsFor};
 
@@ -52,13 +51,8 @@ impl View<'_> {
                 wait_for(WaitCause::NodeRecord, Some(self.state.node_name(self.me)))
             }
             Ok((at, basis)) => {
-                let why = if self.ledger.all_have(Feature::Guard) {
-                    LongerWait::NotCovered
-                } else {
-                    LongerWait::OldVersion
-                };
-                let longer =
-                    (basis == Basis::Timeout && self.state.services.contains_key(name)).then_some(why);
+                let longer = (basis == Basis::Timeout && self.state.services.contains_key(name))
+                    .then_some(LongerWait::NotCovered);
                 (WaitsFor { code: WaitCause::NodeMayStillRunIt, name: lost, longer }, Some(at))
             }
         }

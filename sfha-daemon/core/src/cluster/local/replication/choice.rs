@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use sfha_proto::compat::Feature;
 use sfha_proto::replication::{CopyState, DriverProblem};
 
 use super::promotion::Candidate;
@@ -87,8 +86,7 @@ pub(super) fn choose(cx: &GrantContext<'_>, name: &str, candidate: &Candidate, o
         Some((copy, if node == cx.me { Choice::Lead } else { Choice::Move(move_to(cx, name, node)?) }))
     });
     let Some((best, choice)) = choices.next() else { return Choice::Lead };
-    // An older member would move the service back to the copy that has received most.
-    if best.fitness() == Fitness::Ready || !cx.ledger.all_have(Feature::WatchedCopies) {
+    if best.fitness() == Fitness::Ready {
         return choice;
     }
     choices.find(|(copy, _)| suffices(copy)).map_or(choice, |(_, choice)| choice)

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use sfha_proto::compat::Feature;
 use sfha_proto::replication::CopyState;
 
 use crate::cluster::grants::GrantContext;
@@ -42,7 +41,7 @@ impl Floor {
             let stored = self.stored.get(node).copied();
             if old.in_sync.contains(node) { stored.max(old.floor) } else { stored.or(old.floor) }
         };
-        in_sync.iter().map(of).min()?.filter(|_| are_known && cx.ledger.all_have(Feature::WatchedCopies))
+        in_sync.iter().map(of).min()?.filter(|_| are_known)
     }
 
     pub fn is_due(&self, now: Time) -> bool {

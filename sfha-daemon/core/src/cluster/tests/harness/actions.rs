@@ -10,13 +10,7 @@ impl Lab {
                 if let GroupMessage::Hello(hello) = &mut message
                     && self.old.contains(&id)
                 {
-                    (hello.hands_over, hello.impairments, hello.guarded) = (false, None, None);
-                    hello.format = None;
-                }
-                if let GroupMessage::Hello(hello) = &mut message
-                    && self.previous.contains(&id)
-                {
-                    (hello.program, hello.format) = ("0.2.0".to_owned(), None);
+                    (hello.program, hello.format) = ("0.4.0".to_owned(), 4);
                 }
                 return self.net.sent.push_back((Self::member(id), message));
             }
@@ -46,7 +40,7 @@ impl Lab {
                 (Slow::Release, action)
             }
             Action::StartService { id: action, name, service } => {
-                if service.standby_unit.is_some() && self.old.is_empty() && self.previous.is_empty() {
+                if service.standby_unit.is_some() {
                     let names_it =
                         |disk: &&ClusterState| disk.last_runs.get(&name).is_some_and(|run| run.node == id);
                     let disks = self.disks.values().filter(names_it).count();

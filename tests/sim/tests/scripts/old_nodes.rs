@@ -1,0 +1,65 @@
+//! A node whose release is too old joins all the same.
+
+use sfha_core::NodeId;
+use sfha_sim::script::Version;
+
+use super::*;
+
+fn install(s: &mut Run, node: NodeId, version: Version) {
+    s.stop_daemon(node);
+    s.install(node, version);
+    s.start_daemon(node);
+    s.wait(secs(2));
+}
+
+#[test]
+fn what_runs_stays_where_it_is_and_nothing_starts_until_the_old_node_has_gone() {
+    Script::nodes(3).leased().vip_on(1).seeds(3).run(|s| {
+        s.move_to(2, "vip");
+        s.until(|s| s.holds(2, "vip"));
+        // The return of a node ends an operator's move.
+        install(s, 3, Version::TooOld);
+        s.throughout(secs(3), |s| s.holds(2, "vip"));
+        s.stop_daemon(2);
+        s.throughout(secs(10), |s| !s.holds(1, "vip"));
+        s.start_daemon(2);
+        install(s, 3, Version::Current);
+        s.within(secs(10), |s| s.holds(1, "vip"));
+    });
+}
+
+#[test]
+fn what_an_old_node_may_have_taken_is_waited_for() {
+    Script::nodes(3).app_on(1).seeds(3).run(|s| {
+        // The old node does not learn of its own weakness, so it keeps its place in its own plan only.
+        s.stop_daemon(1);
+        s.until(|s| s.holds(2, "app"));
+        s.install(1, Version::TooOld);
+        s.start_daemon(1);
+        s.wait(secs(2));
+        s.observe(1, crate::status::no_guard());
+        s.wait(secs(1));
+        s.stop_daemon(2);
+        s.until(|s| s.holds(1, "app"));
+        s.start_daemon(2);
+        s.wait(secs(2));
+        s.delay(Delay::Rings);
+        s.isolate(&[1]);
+        s.form_ring(&[2, 3]);
+        s.until(|s| s.holds(2, "app"));
+    });
+}
+
+#[test]
+fn a_waiting_command_is_refused_if_an_old_node_joins() {
+    Script::nodes(3).app_on(1).seeds(2).run(|s| {
+        s.stop_daemon(3);
+        s.install(3, Version::TooOld);
+        s.delay(Delay::Ordering);
+        s.start_daemon(3);
+        s.wait(ms(100));
+        s.command(2, Command::SetStopped { name: "app".to_owned(), stopped: true });
+        s.allow(Delay::Ordering);
+        s.throughout(secs(3), |s| s.holds(1, "app") && s.core(1, |core| core.state().stopped.is_empty()));
+    });
+}
