@@ -4,7 +4,7 @@
 #   quick  all tests that need no lab, and the lab's tests of the main job
 #   lab    most other tests on whole nodes, within a budget (lab-budget.sh)
 #   slow   those in tests/slow-tests.txt, emulated guests, random faults, moto, Debian 13, Ansible and cloud-init
-#   upgrade  from the package SFHA_OLD_DEB, as far as it has the features
+#   upgrade  from the package SFHA_OLD_DEB
 # Arguments go to cargo-nextest, and select among the tests of all tiers.
 # With SFHA_TEST_LOG, the output is appended to that file, and the tests that have passed there are skipped.
 set -eu
@@ -13,6 +13,7 @@ set -eu
 
 slow='binary_id(/^sfha-tests::(guest|chaos)$/) or test(/^clients::moto_|_debian_13$|^automation::(ansible|cloud_init)/)'
 slow="$slow$(sed -n 's/^[^#].*/ or test(=&)/p' tests/slow-tests.txt | tr -d '\n')"
+upgrade='(binary_id(sfha-tests::e2e) and test(/^upgrade::/))'
 # They need the lab's packages, but no node.
 databases='binary_id(sfha-drivers::storage) and test(/^(postgresql|redis)::/)'
 on_nodes='binary_id(/^(sfha-tests::(lab|e2e|package)|sfha-daemon::corosync|sfha-wg::mesh)$/)'
@@ -31,26 +32,18 @@ list() {
 	cargo nextest list --run-ignored all --message-format oneline -E "$filter"
 }
 
-# skip_without FILE TEST: the old package must have that file.
-skip_without() {
-	dpkg-deb --contents "$SFHA_OLD_DEB" | grep -F "$1" >/dev/null || filter="$filter and not test($2)"
-}
-
 tier=${1:?unit, quick, lab, slow or upgrade}
 case "$tier" in
 unit) exec cargo nextest run -E "not ($on_nodes or package(sfha-tests) or binary_id(sfha-sim::simulation))" ;;
 upgrade)
-	filter='binary_id(sfha-tests::e2e) and test(upgrade::)'
-	# 0.1.0 is not upgraded node by node.
-	if dpkg --compare-versions "$(dpkg-deb --field "$SFHA_OLD_DEB" Version)" lt 0.2; then
-		filter="$filter and test(any_release::)"
+	filter="$upgrade and not test(::older::)"
+	if dpkg --compare-versions "$(dpkg-deb --field "$SFHA_OLD_DEB" Version)" lt 0.5; then
+		filter="$upgrade and test(::older::)"
 	fi
-	skip_without sfha-compose@ upgrade::databases_and
-	skip_without sfha-volume@ upgrade::a_volume_and
 	exec cargo nextest run --no-capture --test e2e --run-ignored all -E "$filter"
 	;;
 quick) filter="not ($lab) and not ($slow)" ;;
-lab) filter="$lab and not ($slow)" ;;
+lab) filter="$lab and not ($slow or $upgrade)" ;;
 slow) filter=$slow ;;
 *) die "test.sh: no such tier: $1" ;;
 esac

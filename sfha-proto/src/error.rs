@@ -101,7 +101,7 @@ pub enum ErrorCode {
     NotHandedOver,
     /// The change needs the daemons of all nodes. Details: `nodes`.
     NeedsAllNodes,
-    /// A node runs an older version of sfha, which does not know this setting. Details: `name`, `program`.
+    /// A node runs a version of sfha that is too old for this cluster. Details: `name`, `program`.
     NodeOutdated,
     /// An operator has disabled the mesh on this node.
     MeshDown,

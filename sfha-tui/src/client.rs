@@ -8,6 +8,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use sfha_proto::codec::{self, CodecError, LineBuffer};
+use sfha_proto::compat::Release;
 use sfha_proto::message::{Greeting, Notification, Outcome, RequestLine, Response, ServerLine};
 use sfha_proto::{ErrorCode, Failure, PROTOCOL};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -30,6 +31,8 @@ pub enum ClientError {
     Failed(#[from] Failure),
     #[error("the daemon {version} speaks protocol {theirs}")]
     Protocol { theirs: u32, version: String },
+    #[error("the daemon {version} is too old")]
+    TooOld { version: String },
     /// The daemon closed the connection before it answered.
     #[error("the connection was closed")]
     Lost,
@@ -40,6 +43,7 @@ impl From<ClientError> for Problem {
         match error {
             ClientError::Failed(failure) => failure.into(),
             ClientError::Protocol { theirs, version } => Self::protocol(theirs, &version),
+            ClientError::TooOld { version } => Self::old_daemon(&version),
             ClientError::Lost => Self::connection_lost(),
         }
     }
@@ -147,6 +151,9 @@ impl Connection {
         };
         if greeting.protocol != PROTOCOL {
             return Err(ClientError::Protocol { theirs: greeting.protocol, version: greeting.sfha });
+        }
+        if Release::of_program(&greeting.sfha).is_too_old() {
+            return Err(ClientError::TooOld { version: greeting.sfha });
         }
         Ok(Self { incoming, outgoing: Outgoing { socket: writer, last_id: 0 }, greeting })
     }

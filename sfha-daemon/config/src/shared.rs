@@ -264,7 +264,7 @@ impl Change {
         let (Key::Constraint(new), None, Key::Constraint(old)) = (&self.key, &self.from, group) else {
             return false;
         };
-        if new.is_old() || old.is_old() {
+        if new.is_pair() || old.is_pair() {
             return false;
         }
         let (names, before) = (new.names(), old.names());

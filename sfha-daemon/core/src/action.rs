@@ -99,8 +99,6 @@ pub enum Action {
     Close(Closing),
     /// Write to disk which units the guard covered when they last ran. Nothing waits for it.
     StoreLeases { leases: UnitLeases },
-    /// Write to this node's disk that these nodes run a release with leases. No event reports the outcome.
-    StoreUpgraded { nodes: BTreeSet<NodeId> },
     /// The disk of this restored node counts again. Nothing waits for it.
     EndRestore,
     /// Send these nodes a datagram: a quorate ring exists without them.

@@ -58,7 +58,6 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use sfha_proto::ErrorCode;
-use sfha_proto::compat::Feature;
 use sfha_proto::simulate::Unserved;
 use sfha_proto::status::{ClusterStatus, ResourceProblem};
 
@@ -257,7 +256,6 @@ impl Cluster {
             Event::StopFailed { name, remains } => self.local.services.findings.set_remains(name, remains),
             Event::LeftBehind { name, service } => self.local.held.left_behind(name, *service, now),
             Event::LastLeases { leases } => self.grants.last_leases.read(leases),
-            Event::Upgraded { nodes } => self.membership.lease.upgraded.read(nodes),
             Event::Restored => self.log.restored.is_own = true,
             Event::CheckChanged { name, healthy, error } => {
                 self.local.check_changed(
@@ -281,7 +279,7 @@ impl Cluster {
             Event::TestCarrier { name, number } => {
                 self.membership.send(&mut self.outbox, GroupMessage::TestCarrier { name, number })
             }
-            Event::Tick | Event::Timing {} => {}
+            Event::Tick => {}
             Event::Shutdown => self.shutdown(now),
         }
     }
@@ -341,6 +339,7 @@ impl Cluster {
             self.step_out(now);
         }
         self.membership.check_round_timeouts(node_context!(self), &mut self.outbox, now);
+        self.correct_hello();
         self.grants.await_last_promises(group_context!(self), now);
         self.local.prepare(grant_context!(self), &mut self.log.proposals, &mut self.outbox, now);
         self.reconcile(now);
@@ -677,15 +676,6 @@ impl Cluster {
     /// What a node has last reported about its copy of a service.
     pub(crate) fn copy_report(&self, name: &str, node: NodeId) -> Option<&CopyReport> {
         self.grants.ledger.copy(name, node)
-    }
-
-    /// Whether every node is known to have the feature. A node that this daemon has never met may be older.
-    #[must_use]
-    pub fn all_nodes_have(&self, feature: Feature) -> bool {
-        self.state
-            .nodes
-            .keys()
-            .all(|node| self.membership.rounds.version(*node).is_some_and(|it| it.release.has(feature)))
     }
 
     /// The status of the cluster. The daemon adds what it knows about the mesh.

@@ -201,8 +201,6 @@ pub enum Event {
     LeftBehind { name: String, service: Box<Service> },
     /// What the last [`StoreLeases`](crate::Action::StoreLeases) has written. Sent before `Connected`.
     LastLeases { leases: UnitLeases },
-    /// What the last [`StoreUpgraded`](crate::Action::StoreUpgraded) has written. Sent before `Connected`.
-    Upgraded { nodes: BTreeSet<NodeId> },
     /// This node was restored from a backup, and no [`EndRestore`](crate::Action::EndRestore) has followed. Sent before
     /// `Connected`.
     Restored,
@@ -238,8 +236,6 @@ pub enum Event {
     TestCarrier { name: String, number: u32 },
     /// Events that have waited together, and that [may share a turn](Self::is_batchable).
     Batch { events: Vec<Event> },
-    /// Like `Tick`. Only recordings of older versions have it.
-    Timing {},
     /// A deadline has passed, or a periodic check is due.
     Tick,
     /// The daemon is to stop.

@@ -16,6 +16,7 @@ use std::net::IpAddr;
 
 use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
+use sfha_proto::compat::Release;
 use sha2::{Digest, Sha256};
 
 use crate::config::alerts::AlertSettings;
@@ -38,7 +39,6 @@ pub mod command;
 pub mod device;
 pub mod fencing_command;
 pub mod fencing_state;
-pub mod format;
 pub mod in_sync;
 pub mod last_run;
 pub mod links;
@@ -52,8 +52,6 @@ pub mod secrets;
 pub mod sharing;
 pub mod token;
 mod witness;
-
-pub use format::{EXTENDED_STATE_FORMAT, NEWEST_STATE_FORMAT, STATE_FORMAT};
 
 pub const MAX_NODES: usize = 16;
 
@@ -302,7 +300,7 @@ pub struct Invite {
     /// If absent, the new node calls the members.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub endpoint: Option<String>,
-    /// The node that has made the token. In older versions, no other accepts the one-time key.
+    /// The node that has made the token.
     pub initiator: NodeId,
     pub redeemed: Option<Redeemed>,
     /// The new node has become a member: the one-time key is no longer accepted.
@@ -321,8 +319,8 @@ impl ClusterState {
     /// A cluster of one node, with id 1.
     #[must_use]
     pub fn new(cluster: &str, profile: &str, mesh: Option<MeshSettings>, first: Node) -> Self {
-        let mut state = Self {
-            format: STATE_FORMAT,
+        Self {
+            format: Release::CURRENT.format(),
             epoch: 0,
             version: 1,
             begun: 1,
@@ -359,9 +357,7 @@ impl ClusterState {
             last_primaries: BTreeMap::new(),
             operations: Operations::new(),
             hosts: false,
-        };
-        state.format = state.needed_format();
-        state
+        }
     }
 
     #[must_use]

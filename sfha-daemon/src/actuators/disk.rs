@@ -1,6 +1,5 @@
 //! Writes the replicated state and what this node remembers, in order, off the event loop.
 
-use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -19,7 +18,6 @@ use crate::storage::{files, remembered, store};
 pub struct Disk {
     queue: mpsc::UnboundedSender<(ActionId, Arc<ClusterState>)>,
     leases: watch::Sender<UnitLeases>,
-    upgraded: watch::Sender<BTreeSet<NodeId>>,
     restored: PathBuf,
 }
 
@@ -27,7 +25,7 @@ impl Disk {
     /// Starts the task. If several states wait, it writes only the newest, which contains the changes of all.
     pub fn start(paths: Paths, me: NodeId, events: mpsc::UnboundedSender<Event>) -> Self {
         let restored = paths.restored();
-        let (leases, upgraded) = (remember(paths.last_leases()), remember(paths.upgraded()));
+        let leases = remember(paths.last_leases());
         let (queue, mut orders) = mpsc::unbounded_channel::<(ActionId, Arc<ClusterState>)>();
         tokio::spawn(async move {
             let mut batch = Vec::new();
@@ -57,7 +55,7 @@ impl Disk {
                 }
             }
         });
-        Self { queue, leases, upgraded, restored }
+        Self { queue, leases, restored }
     }
 
     /// What was read at the start, or stored since.
@@ -69,17 +67,6 @@ impl Disk {
     /// Writes the leases in the background. No event reports the outcome.
     pub fn store_leases(&self, leases: UnitLeases) {
         self.leases.send_replace(leases);
-    }
-
-    /// The nodes that were last seen running a release with leases, as read at the start or stored since.
-    #[must_use]
-    pub fn upgraded(&self) -> BTreeSet<NodeId> {
-        self.upgraded.borrow().clone()
-    }
-
-    /// Writes the upgraded nodes in the background, like [`Self::store_leases`].
-    pub fn store_upgraded(&self, nodes: BTreeSet<NodeId>) {
-        self.upgraded.send_replace(nodes);
     }
 
     /// Whether `sfha restore` has left its mark.

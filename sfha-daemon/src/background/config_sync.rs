@@ -148,7 +148,9 @@ impl ConfigSync {
         let (paths, secrets) = (self.paths.clone(), plan.secrets.clone());
         files::off_loop(move || keep_secrets(&paths, &secrets)).await?;
         if let Some(wanted) = &plan.wanted {
-            fine(self.configure(wanted, state.revision, until).await)?;
+            let command =
+                Command::Configure { revision: state.revision, configured: Box::new(wanted.into()) };
+            fine(propose(&self.core, command, until).await)?;
         }
         if let (Some(priority), Some(node)) = (plan.priority, state.node_id(&self.node)) {
             fine(propose(&self.core, Command::SetPriority { node, priority }, until).await)?;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use sfha_core::Command;
-use sfha_core::probing::{latency, size};
+use sfha_core::probing::latency;
 use sfha_proto::status::{ClusterStatus, RoundTrip};
 use sfha_proto::{ErrorCode, Failure};
 use tokio::sync::watch;
@@ -49,7 +49,7 @@ pub async fn follow(core: CoreHandle, found: watch::Sender<RoundTrips>) {
 /// The other daemons that answer probes.
 fn others(status: &ClusterStatus) -> Vec<(String, SocketAddr)> {
     (status.nodes.iter())
-        .filter(|node| node.name != status.node && node.program.as_deref().is_some_and(size::is_answered_by))
+        .filter(|node| node.name != status.node && node.program.is_some())
         .filter_map(|node| {
             Some((node.name.clone(), SocketAddr::new(node.address.parse().ok()?, MESH_API_PORT)))
         })

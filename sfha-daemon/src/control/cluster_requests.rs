@@ -10,7 +10,6 @@ use sfha_core::state::command::bare_interface;
 use sfha_core::state::in_sync::CopyCommand;
 use sfha_core::timing::Profile;
 use sfha_core::{Command, NodeId};
-use sfha_proto::compat::Feature;
 use sfha_proto::mesh::MeshStatus;
 use sfha_proto::message::{
     AutoRemoveParams, Credentials, FailoverDone, FailoverParams, HostsParams, MtuParams, NameParams,
@@ -73,7 +72,7 @@ pub async fn rotate_secrets(runtime: &Runtime) -> Result<SecretsRotated, Failure
 pub async fn set_profile(runtime: &Runtime, params: NameParams) -> Result<(), Failure> {
     let is_default = params.name == Profile::default().name();
     runtime.core.propose(Command::SetProfile { profile: params.name }).await?;
-    // Older nodes cannot store the pin. The profile has changed all the same.
+    // The profile has changed, even if the pin fails.
     if is_default && let Err(failure) = runtime.core.propose(Command::PinProfile { on: true }).await {
         tracing::warn!(%failure, "a distant node that joins may change the profile again");
     }
@@ -187,14 +186,8 @@ fn change_copy(
     Ok(Command::Copies { command: change(find_node(runtime, &params.node)?), service: params.name })
 }
 
-/// Beside an older node, it is only the consent to a rebuild that the driver asks for.
 pub fn rebuild_copy(runtime: &Runtime, params: CopyParams) -> Result<Command, Failure> {
-    let status = runtime.core.watch_status().borrow().clone();
-    if status.nodes.iter().flat_map(|node| &node.program).all(|it| Feature::WatchedCopies.is_in(it)) {
-        change_copy(runtime, params, |node| CopyCommand::Ask(node, CopyTask::Rebuild))
-    } else {
-        change_copy(runtime, params, CopyCommand::Replace)
-    }
+    change_copy(runtime, params, |node| CopyCommand::Ask(node, CopyTask::Rebuild))
 }
 
 pub fn restart_copy(runtime: &Runtime, params: CopyParams) -> Result<Command, Failure> {

@@ -8,7 +8,6 @@ use sfha_core::state::in_sync::CopyCommand;
 use sfha_core::{ClusterState, Command};
 use sfha_drivers::volume::Survey;
 use sfha_proto::carrier::Via;
-use sfha_proto::compat::Feature;
 use sfha_proto::config::Change;
 use sfha_proto::replication::DriverProblem;
 use sfha_proto::status::ResourceProblem;
@@ -37,16 +36,14 @@ impl Examined {
     /// Records the primary of each replicated service that the command removes. Called before the command is proposed.
     pub async fn remember_primaries(&self, runtime: &Runtime) -> Result<(), Failure> {
         for service in self.removed.iter().cloned() {
-            if runtime.core.inspect(|core, _| core.all_nodes_have(Feature::LastPrimaries)).await? {
-                match runtime
-                    .core
-                    .propose(Command::Copies { service, command: CopyCommand::RememberPrimary })
-                    .await
-                {
-                    // Another operator has removed the service meanwhile.
-                    Err(failure) if failure.code == ErrorCode::InvalidParameter => {}
-                    outcome => outcome?,
-                }
+            match runtime
+                .core
+                .propose(Command::Copies { service, command: CopyCommand::RememberPrimary })
+                .await
+            {
+                // Another operator has removed the service meanwhile.
+                Err(failure) if failure.code == ErrorCode::InvalidParameter => {}
+                outcome => outcome?,
             }
         }
         Ok(())
@@ -104,8 +101,8 @@ pub async fn submit(runtime: &Runtime, command: Command) -> Result<(), Failure> 
     runtime.core.propose(command).await
 }
 
-/// The node that has the newest data of a removed service. If the cluster had a node of an older release at the
-/// removal, the state has no record, and the history is asked instead.
+/// The node that has the newest data of a removed service. If a release before 0.5.0 has removed
+/// it, the state has no record, and the history is asked instead.
 pub fn last_primary(runtime: &Runtime, name: &str) -> Option<String> {
     let state = runtime.core.state();
     state.last_primaries.get(name).map(|node| state.node_name(*node)).or_else(|| last_holder(runtime, name))

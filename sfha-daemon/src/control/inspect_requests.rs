@@ -6,7 +6,6 @@ use jiff::{SignedDuration, Timestamp};
 use serde::de::DeserializeOwned;
 use sfha_core::config::ServiceKind;
 use sfha_core::refusal::not_found;
-use sfha_proto::compat::Feature;
 use sfha_proto::history::{EventKind, HistoryEvent};
 use sfha_proto::inspect::{Found, Inspected, LastFailure, LogParams, ServiceLog};
 use sfha_proto::message::NameParams;
@@ -111,13 +110,7 @@ pub(super) async fn ask<T: DeserializeOwned>(
 }
 
 fn check_answers(node: &NodeStatus) -> Result<(), Failure> {
-    match &node.program {
-        _ if !node.daemon => Err(silent(&node.name)),
-        Some(program) if !Feature::ServiceTools.is_in(program) => Err(Failure::new(ErrorCode::NodeOutdated)
-            .with("name", node.name.as_str())
-            .with("program", program.as_str())),
-        _ => Ok(()),
-    }
+    if node.daemon { Ok(()) } else { Err(silent(&node.name)) }
 }
 
 /// Events of an earlier service with that name do not count.

@@ -1,14 +1,12 @@
 //! Requests that begin an operation. Every check that can refuse the operation runs here, before anything stops.
 
-mod book;
 mod runner;
 
 use sfha_config::settings::set_vip;
 use sfha_core::operation::{self, begin_restore, begin_rolling};
 use sfha_core::refusal::invalid;
-use sfha_core::state::operation::{Addition, Precopy, Task};
+use sfha_core::state::operation::{Addition, Change, End, Precopy, Task};
 use sfha_core::{Command, NodeId};
-use sfha_proto::compat::Feature;
 use sfha_proto::drill::{DRILL, DrillParams, DrillReport};
 use sfha_proto::message::{AdditionParams, Begun, NameParams};
 use sfha_proto::operation::OperationKind;
@@ -16,10 +14,9 @@ use sfha_proto::settings::VipSettings;
 use sfha_proto::volume::SnapshotParams;
 use sfha_proto::{ErrorCode, Failure};
 
-use self::book::Book;
 pub use self::runner::keep;
 use super::inspect_requests::ask;
-use super::{cluster_requests, examine, new_service, volume_requests};
+use super::{cluster_requests, examine, new_service, precopy, volume_requests};
 use crate::actuators::volume;
 use crate::io::docker::images::Image;
 use crate::lifecycle::runtime::Runtime;
@@ -66,17 +63,7 @@ pub(super) async fn drill(runtime: &Runtime, params: DrillParams) -> Result<Dril
     let task = operation::plan_drill(&state, &status, &params.names)?;
     let mut report = DrillReport { trials: task.trials.clone(), ..DrillReport::default() };
     if !params.dry_run {
-        // A drill must be recorded in the state, which alone outlasts a power cut.
-        // It is therefore refused while a node runs an older release.
-        let change = operation::begin(
-            &state,
-            DRILL,
-            state.operations.get(DRILL),
-            runtime.core.author(),
-            (Task::Drill(task), None),
-        )?;
-        report.operation = change.operation.as_ref().map(|it| it.id);
-        Book::State.write(runtime, Box::new(change)).await?;
+        report.operation = begin(runtime, DRILL, (Task::Drill(task), None)).await?.id;
     }
     Ok(report)
 }
@@ -154,39 +141,34 @@ pub(super) async fn start_service(runtime: &Runtime, params: NameParams) -> Resu
 
 /// Cancels the running operation on a service if `is_meant` accepts its task. Returns whether there was one.
 async fn cancel(runtime: &Runtime, name: &str, is_meant: fn(&Task) -> bool) -> Result<bool, Failure> {
-    for book in [Book::State, Book::Memory] {
-        while let Some(running) =
-            book.read(runtime).remove(name).filter(|it| it.end.is_none() && is_meant(&it.task))
-        {
-            match book
-                .write(runtime, Box::new(operation::cancel(&runtime.core.state(), name, &running)))
-                .await
-            {
-                // The operation has recorded progress meanwhile, so read it again and retry.
-                Err(failure) if failure.code == ErrorCode::ConfigChanged => {}
-                outcome => return outcome.map(|()| true),
-            }
+    loop {
+        let state = runtime.core.state();
+        let Some(running) = state.operations.get(name).filter(|it| it.end.is_none() && is_meant(&it.task))
+        else {
+            return Ok(false);
+        };
+        match record(runtime, Box::new(operation::cancel(&state, name, running))).await {
+            // The operation has recorded progress meanwhile, so read it again and retry.
+            Err(failure) if failure.code == ErrorCode::ConfigChanged => {}
+            outcome => return outcome.map(|()| true),
         }
     }
-    Ok(false)
 }
 
 async fn begin(runtime: &Runtime, name: &str, task: (Task, Option<Command>)) -> Result<Begun, Failure> {
-    let (book, other) = match runtime.core.inspect(|core, _| core.all_nodes_have(Feature::Operations)).await?
-    {
-        true => (Book::State, Book::Memory),
-        false => (Book::Memory, Book::State),
-    };
-    if other.read(runtime).get(name).is_some_and(|it| it.end.is_none()) {
-        return Err(Failure::new(ErrorCode::OperationRunning).with("name", name));
-    }
-    let change = operation::begin(
-        &runtime.core.state(),
-        name,
-        book.read(runtime).get(name),
-        runtime.core.author(),
-        task,
-    )?;
+    let state = runtime.core.state();
+    let change = operation::begin(&state, name, state.operations.get(name), runtime.core.author(), task)?;
     let id = change.operation.as_ref().map(|it| it.id);
-    book.write(runtime, Box::new(change)).await.map(|()| Begun { id })
+    record(runtime, Box::new(change)).await.map(|()| Begun { id })
+}
+
+/// Stores a step of an operation. The precopy of one that has failed is given up.
+async fn record(runtime: &Runtime, change: Box<Change>) -> Result<(), Failure> {
+    let failed = change.operation.as_ref().filter(|it| matches!(it.end, Some(End::Failed { .. })));
+    let (unwanted, name) = (failed.and_then(|it| it.task.precopy().cloned()), change.service.clone());
+    runtime.core.propose(Command::Operation { change }).await?;
+    if let Some(unwanted) = unwanted {
+        precopy::give_up(runtime, &name, &unwanted).await;
+    }
+    Ok(())
 }

@@ -7,7 +7,6 @@ use futures_util::future::{join_all, try_join_all};
 use sfha_core::state::operation::Precopy;
 use sfha_core::{ClusterState, Command, NodeId};
 use sfha_drivers::volume::{Precopied, Request};
-use sfha_proto::compat::Feature;
 use sfha_proto::operation::Transfer;
 use sfha_proto::{ErrorCode, Failure};
 use tokio::time::{sleep, timeout};
@@ -47,11 +46,6 @@ pub async fn poll(
     origins: &BTreeMap<String, String>,
 ) -> Result<Precopy, Failure> {
     let answers = requests(runtime, next, origins).into_iter().map(|(node, name, request)| async move {
-        let is_old = runtime
-            .status()
-            .nodes
-            .iter()
-            .any(|it| it.id == node && it.program.iter().any(|it| !Feature::Operations.is_in(it)));
         match timeout(ANSWER_TIMEOUT, ask_if_known(runtime, node, &name, request))
             .await
             .map_err(|_| ErrorCode::TimedOut)??
@@ -59,8 +53,8 @@ pub async fn poll(
             Some(Precopied::Partly(transfer)) => Ok(Some((node, transfer))),
             Some(Precopied::Failed(problem)) => Err(failed(runtime, node, &problem)),
             // The volume's process has ended without an answer, and its successor begins the precopy again.
-            None if !is_old => Ok(Some((node, Transfer::default()))),
-            Some(Precopied::Ready) | None => Ok(None),
+            None => Ok(Some((node, Transfer::default()))),
+            Some(Precopied::Ready) => Ok(None),
         }
     });
     let (nodes, transfers): (_, Vec<Transfer>) = try_join_all(answers).await?.into_iter().flatten().unzip();

@@ -16,7 +16,6 @@ use sfha_core::state::Node;
 use sfha_core::state::sharing::Limits;
 use sfha_core::{ClusterState, NodeId};
 use sfha_drivers::volume::{Content, Request, Survey, Unfit, first_unrestored, open_parent};
-use sfha_proto::compat::Feature;
 use sfha_proto::message::NameParams;
 use sfha_proto::replication::{CopyParams, CopyState, CopyStatus, DriverProblem};
 use sfha_proto::status::ServiceStatus;
@@ -55,10 +54,7 @@ pub async fn new_volume(source: &Node, folders: Vec<String>, asked: &Replicate) 
 pub async fn choose_size(runtime: &Runtime, name: &str, service: &mut Service) -> Result<Survey, Failure> {
     let own = survey(runtime, runtime.node.me, name, &service.unit, origins(service).await).await?;
     if let Some(replicas) = &mut service.replicas {
-        let grows = runtime.core.inspect(|core, _| core.all_nodes_have(Feature::GrowingVolumes)).await?;
-        let size =
-            if grows { Size::with_margin(own.needed_bytes()) } else { Size::for_data(own.needed_bytes()) };
-        (replicas.volume.size, replicas.volume.auto_grow) = (size, grows);
+        (replicas.volume.size, replicas.volume.auto_grow) = (Size::with_margin(own.needed_bytes()), true);
     }
     Ok(own)
 }
@@ -425,9 +421,7 @@ async fn check_nodes(
     if let Some((folder, node)) = new.as_ref().and_then(NewFolders::first_empty).zip(away) {
         return Err(invalid("folders", folder, "volume-unknown").with("node", node.name.clone()));
     }
-    here.retain(|it| {
-        it.daemon && nodes.contains(&it.id) && it.program.iter().all(|it| Feature::Volumes.is_in(it))
-    });
+    here.retain(|it| it.daemon && nodes.contains(&it.id));
     let new = new.as_ref();
     let checks = here.into_iter().map(|node| async move {
         let found = match new {
@@ -482,8 +476,7 @@ async fn ask<T: DeserializeOwned>(
         .ok_or_else(|| failed(runtime, node, &DriverProblem::Killed))
 }
 
-/// Sends a request to the volume's unit on a node. Returns `None` if the unit hangs up, as that of an older release
-/// does on a request that it does not know.
+/// Sends a request to the volume's unit on a node. Returns `None` if the unit hangs up.
 pub(super) async fn ask_if_known<T: DeserializeOwned>(
     runtime: &Runtime,
     node: NodeId,

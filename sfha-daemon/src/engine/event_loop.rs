@@ -182,7 +182,6 @@ impl EventLoop {
         renewal.tick().await;
         let _asking = self.start_keeper();
         self.handle(Event::LastLeases { leases: self.actuators.disk.last_leases() });
-        self.handle(Event::Upgraded { nodes: self.actuators.disk.upgraded() });
         if self.actuators.disk.is_restored() {
             self.handle(Event::Restored);
         }
@@ -401,7 +400,6 @@ impl EventLoop {
                 let _ = self.events_tx.send(Event::Closed { round: closing.round, promises });
             }
             Action::EndRestore => disk.end_restore(),
-            Action::StoreUpgraded { nodes } => self.actuators.disk.store_upgraded(nodes),
             Action::StoreLeases { leases } => self.actuators.disk.store_leases(leases),
             Action::StartStandbyUnit { id, name, service } => {
                 services.start(id, kept::standby(&name), service)

@@ -16,10 +16,10 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde::{Deserialize, Serialize};
 use sfha_core::refusal::invalid;
-use sfha_core::state::NEWEST_STATE_FORMAT;
 use sfha_core::state::own_endpoint::is_private;
 use sfha_core::state::token::{Claims, Initiator, Token};
 use sfha_core::{ClusterState, NodeId};
+use sfha_proto::compat::Release;
 use sfha_proto::mesh::Joined;
 use sfha_proto::message::{JoinParams, Step};
 use sfha_proto::{ErrorCode, Failure, Secret};
@@ -366,7 +366,7 @@ impl Attempt {
             lan_address: self.lan_address,
             by: author::current(&self.name),
             round_trip_ms,
-            format: Some(NEWEST_STATE_FORMAT),
+            format: Release::CURRENT.format(),
             witness: self.witness,
         }
     }

@@ -3,7 +3,6 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use sfha_core::state::operation::Operations;
 use sfha_proto::mesh::{MeshStatus, PeerState};
 use sfha_proto::status::{ClusterStatus, MeshSummary, Phase};
 use sfha_proto::{ErrorCode, Failure};
@@ -62,8 +61,6 @@ pub struct Runtime {
     /// Past events.
     pub history: History,
     pub(crate) alerts: Alerts,
-    /// The operations that the state cannot hold while a node may run an older version. They end with this daemon.
-    pub unrecorded: watch::Sender<Operations>,
     links: watch::Receiver<Links>,
     started: Instant,
     /// Services that this node has started and not stopped.
@@ -88,8 +85,6 @@ impl Runtime {
             status.mesh = summary(&mesh.view());
         }
         status.links = self.links.borrow().to_vec();
-        let state = self.core.state();
-        status.operations.extend(self.unrecorded.borrow().iter().map(|(name, it)| it.status(name, &state)));
         status.alerts = self.alerts.targets_status();
         status.config_file = self.config.file_state();
         if status.fencing.enabled {

@@ -355,10 +355,10 @@ impl PathTask {
     fn probe_sizes(&mut self) {
         let Some(mtu) = *self.mtu.borrow() else { return };
         let (status, health) = (self.status.borrow().clone(), self.routes.borrow().health.clone());
-        let answering = status.nodes.iter().filter(|node| {
-            node.program.as_deref().is_some_and(size::is_answered_by)
-                && health.get(&node.id) == Some(&Health::Connected)
-        });
+        let answering = status
+            .nodes
+            .iter()
+            .filter(|node| node.program.is_some() && health.get(&node.id) == Some(&Health::Connected));
         for (node, size) in self.sizes.due(&answering.map(|node| node.id).collect(), mtu, self.now()) {
             self.send_bytes(node, &size::Datagram::Probe(size).encode(size::headers(self.address)));
         }

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use sfha_core::state::Invite;
 use sfha_core::state::token::{Claims, verify};
 use sfha_core::{ClusterState, Command, NodeId};
-use sfha_proto::compat::Feature;
+use sfha_proto::compat::Release;
 use sfha_proto::history::Author;
 use sfha_proto::message::RotateStep;
 use sfha_proto::{ErrorCode, Failure, Secret, secret};
@@ -128,9 +128,9 @@ pub struct JoinRequest {
     /// From the joiner to this node, in milliseconds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub round_trip_ms: Option<u32>,
-    /// The newest format of the state that the joiner reads; absent without [`Feature::RoundTrips`].
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub format: Option<u32>,
+    /// The newest format of the state that the joiner reads.
+    #[serde(default)]
+    pub format: u32,
     /// The joiner is a witness from the start, so that it never gets a copy of any data.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub witness: bool,
@@ -303,14 +303,8 @@ impl Api {
     /// Adapts the cluster to a node before it counts: a distant one may never enter a ring with short timeouts.
     async fn prepare_for(&self, request: &JoinRequest) -> Result<(), Failure> {
         let state = self.core.state();
-        let format = request.format.unwrap_or(Feature::RoundTrips.format() - 1);
-        if state.format > format {
-            // A pinned profile alone is no reason to refuse an older node.
-            let (mut unpinned, unpin) = ((*state).clone(), Command::PinProfile { on: false });
-            if unpinned.apply(&unpin).is_err() || unpinned.format > format {
-                return Err(ErrorCode::NodeOutdated.into());
-            }
-            self.core.propose(unpin).await?;
+        if Release::of_format(request.format).is_too_old() {
+            return Err(ErrorCode::NodeOutdated.into());
         }
         if let Some(time) = request.round_trip_ms
             && let Err(failure) = latency::choose_profile(&self.core, state.nodes.len() + 1, time).await

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use sfha_core::NodeId;
-use sfha_proto::compat::Feature;
 use tokio::time::Instant;
 
 use crate::peers::api::Api;
@@ -21,13 +20,11 @@ pub(super) async fn collect(api: Api) -> BTreeMap<NodeId, SocketAddr> {
     let (state, key, deadline) = (&state, &mesh.key(), Instant::now() + ANSWER_TIMEOUT);
     let mut asks = Vec::new();
     for node in status.nodes.iter().filter(|node| node.daemon && node.id != api.node.me) {
-        if node.program.as_deref().is_some_and(|program| Feature::LanEndpoints.is_in(program)) {
-            asks.push(async move {
-                let server = Server::node(state.nodes.get(&node.id)?);
-                let connection = server.open(key, deadline).await.ok()?;
-                Some((node.id, connection.lan_endpoint(deadline).await.ok()??))
-            });
-        }
+        asks.push(async move {
+            let server = Server::node(state.nodes.get(&node.id)?);
+            let connection = server.open(key, deadline).await.ok()?;
+            Some((node.id, connection.lan_endpoint(deadline).await.ok()??))
+        });
     }
     let own = mesh.lan_endpoint().map(|endpoint| (api.node.me, endpoint));
     join_all(asks).await.into_iter().flatten().chain(own).collect()

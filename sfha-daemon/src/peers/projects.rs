@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use sfha_core::{ClusterState, NodeId};
-use sfha_proto::compat::Feature;
 use sfha_proto::status::ClusterStatus;
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -34,7 +33,7 @@ pub(super) fn holders(status: &ClusterStatus) -> BTreeMap<String, NodeId> {
     projects
         .filter_map(|service| {
             let node = status.nodes.iter().find(|it| service.holder.as_ref() == Some(&it.name))?;
-            Feature::ProjectVersions.is_in(node.program.as_ref()?).then(|| (service.name.clone(), node.id))
+            Some((service.name.clone(), node.id))
         })
         .collect()
 }

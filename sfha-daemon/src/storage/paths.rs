@@ -98,7 +98,7 @@ impl Paths {
         proofs: lib / "proofs.json",
         /// Where the Compose projects have the data that is not replicated.
         project_data: lib / "project-data.json",
-        /// The nodes that were last seen running a release with leases.
+        /// Earlier releases have written it. It is only deleted with the cluster.
         upgraded: lib / "upgraded.json",
         /// This node was restored from a backup, and its disk does not count yet.
         restored: lib / "restored",

@@ -5,8 +5,8 @@ use std::path::Path;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use sfha_core::probing::packet::MAX_PACKET;
-use sfha_core::state::{NEWEST_STATE_FORMAT, STATE_FORMAT};
 use sfha_core::{ClusterState, NodeId};
+use sfha_proto::compat::Release;
 use sfha_proto::{Failure, Secret};
 use tracing::warn;
 use zeroize::Zeroizing;
@@ -119,7 +119,7 @@ pub fn load_state(paths: &Paths) -> Result<Option<ClusterState>, Failure> {
     let Some(text) = files::read_text(&path)? else { return Ok(None) };
     // First: later formats may have other fields.
     if let Ok(Head { format }) = serde_json::from_str(&text)
-        && !(STATE_FORMAT..=NEWEST_STATE_FORMAT).contains(&format)
+        && !(Release::FIRST..=Release::CURRENT).contains(&Release::of_format(format))
     {
         return Err(files::unknown_version(&path, &text, "format", format));
     }

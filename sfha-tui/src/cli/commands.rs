@@ -8,7 +8,6 @@ use jiff::Timestamp;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
-use sfha_proto::compat::Feature;
 use sfha_proto::documents::{self, Health, Nodes, Resources, Version, versioned};
 use sfha_proto::history::HistoryParams;
 use sfha_proto::message::{FailoverParams, MaintenanceParams, NodeParams, ResourceMaintenanceParams, method};
@@ -280,16 +279,6 @@ async fn maintenance(global: &Global, on: bool, lasts: Option<Duration>) -> Resu
         None => t!("done-maintenance-off"),
     };
     change(global, method::MAINTENANCE, &MaintenanceParams { on, until }, done).await
-}
-
-/// An older daemon ignores `only`, and would put the resource on any node.
-async fn check_only(global: &Global, only: &[String]) -> Result<(), Problem> {
-    if only.is_empty() { Ok(()) } else { check_version(global, "--only", Feature::OneResource).await }
-}
-
-/// Refuses an option that a daemon without that feature would misread.
-async fn check_version(global: &Global, option: &str, feature: Feature) -> Result<(), Problem> {
-    session(global).check_version(option, feature).await
 }
 
 /// Progress goes to the error output, unless JSON is asked for.

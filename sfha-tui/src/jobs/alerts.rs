@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use sfha_proto::Secret;
 use sfha_proto::alert::{AlertAddParams, AlertTestParams, AlertsTested, Language};
-use sfha_proto::compat::Feature;
 use sfha_proto::config::Applied;
 use sfha_proto::message::method;
 
@@ -17,12 +16,10 @@ const TEST_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Adds a target. The first target also sets the language of the messages to that of this program.
 pub async fn add(session: &Session, name: String, url: Secret<String>) -> Result<Applied, Problem> {
-    session.check_version(method::ALERT_ADD, Feature::Alerts).await?;
     let language = if i18n::current() == Lang::French { Language::French } else { Language::English };
     session.call(method::ALERT_ADD, &AlertAddParams { name, url, language }, CHANGE_TIMEOUT).await
 }
 
 pub async fn test(session: &Session, name: Option<String>) -> Result<AlertsTested, Problem> {
-    session.check_version(method::ALERT_TEST, Feature::Alerts).await?;
     session.call(method::ALERT_TEST, &AlertTestParams { name }, TEST_TIMEOUT).await
 }

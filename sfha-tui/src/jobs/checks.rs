@@ -33,7 +33,6 @@ pub async fn try_once(session: &Session, params: CheckTestParams) -> Option<Sent
         Ok(CheckTested { node, error: Some(error) }) => {
             (Tone::Bad, t!("plan-check-fails", node = node, why = words::check_error(&error)))
         }
-        // The holder may run an older version.
         Err(problem) => (Tone::Warn, t!("set-check-unknown", why = problem.message)),
     })
 }

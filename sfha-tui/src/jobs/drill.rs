@@ -1,6 +1,5 @@
 //! Asks for a drill, and waits for its report.
 
-use sfha_proto::compat::Feature;
 use sfha_proto::drill::{DRILL, DrillParams, DrillReport};
 use sfha_proto::history::{History, HistoryParams};
 use sfha_proto::message::method;
@@ -10,7 +9,6 @@ use crate::text::problem::Problem;
 use crate::text::words::{self, Sentence};
 
 pub async fn plan(session: &Session, params: &DrillParams) -> Result<(DrillReport, Vec<Sentence>), Problem> {
-    session.check_version(method::OPERATION_DRILL, Feature::Operations).await?;
     let params = DrillParams { dry_run: true, ..params.clone() };
     let plan: DrillReport = session.call(method::OPERATION_DRILL, &params, READ_TIMEOUT).await?;
     let recent = HistoryParams { limit: Some(1000), ..HistoryParams::default() };

@@ -3,7 +3,6 @@
 use serde_json::Value;
 use sfha_core::config::compose;
 use sfha_core::config::replicas::{Driver, MIN_NODES};
-use sfha_proto::compat::Feature;
 use sfha_proto::message::{AdditionParams, ServiceAddParams, ServiceChecked, method};
 use sfha_proto::status::ClusterStatus;
 use sfha_proto::volume::VolumePlan;
@@ -23,7 +22,6 @@ const CHECKED_PER_SECOND: u64 = 100_000;
 
 /// Has the daemon examine the service. Changes nothing.
 pub async fn plan(session: &Session, params: &ServiceAddParams) -> Result<Vec<Sentence>, Problem> {
-    check_version(session, params).await?;
     let mut lines = match Driver::with_unit(&params.unit) {
         _ if params.replicate.is_some() => Vec::new(),
         Some((driver, _)) => takeover(&session.status().await?, params, &driver)?,
@@ -32,7 +30,8 @@ pub async fn plan(session: &Session, params: &ServiceAddParams) -> Result<Vec<Se
         }
         None => return Ok(Vec::new()),
     };
-    let found: ServiceChecked = match session.call(method::SERVICE_CHECK, params, time_limit(params)).await {
+    let limit = if params.replicate.is_some() { SURVEY_TIMEOUT } else { CHANGE_TIMEOUT };
+    let found: ServiceChecked = match session.call(method::SERVICE_CHECK, params, limit).await {
         Err(problem) if problem.is(ErrorCode::UnknownMethod) => return Ok(lines),
         found => found?,
     };
@@ -48,34 +47,11 @@ pub async fn plan(session: &Session, params: &ServiceAddParams) -> Result<Vec<Se
 }
 
 pub async fn add(session: &Session, params: &ServiceAddParams) -> Result<(), Problem> {
-    if params.replicate.is_some() && operation::is_supported(session).await {
+    if params.replicate.is_some() {
         let addition = AdditionParams { service: params.clone(), vip: None };
         return operation::run(session, method::OPERATION_ADD, &params.name, &addition, |_| {}).await;
     }
-    session.call::<Value>(method::SERVICE_ADD, params, time_limit(params)).await.map(drop)
-}
-
-fn time_limit(params: &ServiceAddParams) -> std::time::Duration {
-    if params.replicate.is_some() { SURVEY_TIMEOUT } else { CHANGE_TIMEOUT }
-}
-
-/// An older daemon ignores what it does not know.
-async fn check_version(session: &Session, params: &ServiceAddParams) -> Result<(), Problem> {
-    for (is_used, option, feature) in [
-        (params.settings.only.is_some(), "--only", Feature::OneResource),
-        (params.settings.with.is_some(), "--with", Feature::ExtendedSettings),
-        (params.settings.async_nodes.is_some(), "--async", Feature::AsyncCopies),
-        (params.replicate.is_some(), "--replicate", Feature::Volumes),
-        (params.replace_copies, &params.unit, Feature::Replicas),
-        (params.settings.local_data == Some(true), "--local-data", Feature::LocalData),
-        (params.settings.exclude.is_some(), "--exclude", Feature::SharedFolders),
-        (params.settings.check.is_some(), "--check", Feature::ServiceTools),
-    ] {
-        if is_used {
-            session.check_version(option, feature).await?;
-        }
-    }
-    Ok(())
+    session.call::<Value>(method::SERVICE_ADD, params, CHANGE_TIMEOUT).await.map(drop)
 }
 
 fn takeover(

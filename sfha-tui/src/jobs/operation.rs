@@ -2,7 +2,6 @@
 
 use jiff::Timestamp;
 use serde::Serialize;
-use sfha_proto::compat::Feature;
 use sfha_proto::message::Begun;
 use sfha_proto::operation::{OperationProblem, OperationStatus, OperationStep};
 use sfha_proto::status::{ClusterStatus, Phase};
@@ -13,12 +12,6 @@ use crate::text::problem::Problem;
 use crate::text::t;
 use crate::text::words::{Tone, copies, operations, remains};
 
-/// Whether the daemon supports operations.
-/// An older one does not, and stops an application for the whole copy of its files.
-pub async fn is_supported(session: &Session) -> bool {
-    session.check_version("", Feature::Operations).await.is_ok()
-}
-
 /// Begins an operation on a service, and waits until it is done or only has to start a removed project again. `watch`
 /// is called with each status.
 pub async fn run(
@@ -28,7 +21,6 @@ pub async fn run(
     params: &impl Serialize,
     watch: impl FnMut(&ClusterStatus),
 ) -> Result<(), Problem> {
-    session.check_version(method, Feature::Operations).await?;
     let Begun { id: id @ Some(_) } = session.call(method, params, SURVEY_TIMEOUT).await? else {
         return Ok(());
     };

@@ -34,7 +34,7 @@ pub async fn run(session: &Session, name: &str) -> Result<Vec<Sentence>, Problem
     let (mut service, mut resumes) = (session.status().await.ok().and_then(|it| find(&it)), false);
     let has_volume = service.as_ref().is_some_and(|it| !it.folders.is_empty());
     let is_project = service.as_ref().is_some_and(|it| ServiceKind::of(&it.unit).project().is_some());
-    if (has_volume || is_project) && operation::is_supported(session).await {
+    if has_volume || is_project {
         let watch = |status: &ClusterStatus| {
             // Keep the latest status of the service, which may move during a long precopy.
             service = find(status).or(service.take());
@@ -42,13 +42,7 @@ pub async fn run(session: &Session, name: &str) -> Result<Vec<Sentence>, Problem
         };
         operation::run(session, method::OPERATION_REMOVE, name, &params, watch).await?;
     } else {
-        session
-            .call::<Value>(
-                method::SERVICE_REMOVE,
-                &params,
-                if has_volume { SURVEY_TIMEOUT } else { CHANGE_TIMEOUT },
-            )
-            .await?;
+        session.call::<Value>(method::SERVICE_REMOVE, &params, CHANGE_TIMEOUT).await?;
     }
     let mut lines = vec![(Tone::Plain, t!("done-service-removed", name = name))];
     match service {

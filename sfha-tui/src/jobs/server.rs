@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use sfha_proto::compat::Feature;
 use sfha_proto::message::method;
 use sfha_proto::operation::{OperationStatus, OperationStep};
 use sfha_proto::protect::{ProtectParams, ProtectPlan};
@@ -23,7 +22,6 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(45);
 /// Asks the daemon to protect the projects, and returns the plan.
 /// Unless this is a dry run, the cluster has begun to carry the plan out.
 pub async fn request(session: &Session, params: &ProtectParams) -> Result<ProtectPlan, Problem> {
-    session.check_version("protect", Feature::SharedFolders).await?;
     session.call(method::OPERATION_PROTECT, params, SURVEY_TIMEOUT).await
 }
 

@@ -7,7 +7,6 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use sfha_proto::SOCKET_PATH;
-use sfha_proto::compat::Feature;
 use sfha_proto::message::method;
 use sfha_proto::status::ClusterStatus;
 
@@ -82,16 +81,5 @@ impl Session {
 
     pub async fn status(&self) -> Result<ClusterStatus, Problem> {
         self.call(method::STATUS, &json!({}), READ_TIMEOUT).await
-    }
-
-    /// Refuses an option that a daemon without that feature would misread.
-    pub async fn check_version(&self, option: &str, feature: Feature) -> Result<(), Problem> {
-        if let Daemon::Socket(path) = &self.daemon
-            && !feature.is_in(&Connection::open(path).await?.greeting.sfha)
-        {
-            let (text, next) = (t!("daemon-outdated", option = option), t!("daemon-restart"));
-            return Err(Problem::local("daemon-outdated", 1, text, Some(next)));
-        }
-        Ok(())
     }
 }

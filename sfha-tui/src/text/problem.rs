@@ -75,6 +75,15 @@ impl Problem {
         problem
     }
 
+    pub fn old_daemon(version: &str) -> Self {
+        Self::local(
+            "daemon-outdated",
+            1,
+            t!("daemon-outdated", version = version),
+            Some(t!("daemon-outdated-next")),
+        )
+    }
+
     pub fn is(&self, code: ErrorCode) -> bool {
         self.code == code.as_str()
     }

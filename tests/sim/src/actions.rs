@@ -119,7 +119,6 @@ impl World {
             Action::ConfirmStopped { .. } => {}
             Action::EndLeases => self.end_leases(node),
             Action::EndRestore => drop(self.database.restored.remove(&node)),
-            Action::StoreUpgraded { nodes } => self.remember(node, |machine| machine.notes.upgraded = nodes),
             Action::StoreLeases { leases } => {
                 self.remember(node, |machine| machine.notes.last_leases = leases)
             }

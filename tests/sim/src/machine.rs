@@ -135,8 +135,6 @@ pub struct Machine {
 pub struct Notes {
     /// The last leases of units.
     pub last_leases: UnitLeases,
-    /// The nodes that have run a release with leases.
-    pub upgraded: BTreeSet<NodeId>,
 }
 
 /// Until when something does not answer.

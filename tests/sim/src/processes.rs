@@ -37,14 +37,13 @@ impl World {
             Log { start, turns: Vec::new(), cut: false }
         });
         machine.daemon = Some(Daemon::new(pid, self.now, Cluster::new(settings, machine.disk.clone()), log));
-        let (leases, nodes) = (machine.notes.last_leases.clone(), machine.notes.upgraded.clone());
+        let leases = machine.notes.last_leases.clone();
         if !leases.is_empty() {
             self.push(node, 0, 0, Event::LastLeases { leases });
         }
         if self.scenario.leased && self.version(node).has_leases() {
             let seed = self.rng.below(u64::MAX);
             self.push(node, 0, 0, Event::KeeperStarted { seed });
-            self.push(node, 0, 0, Event::Upgraded { nodes });
         }
         self.report_inactive_roles(node);
         if self.database.restored.contains(&node) {

@@ -175,7 +175,6 @@ fn kind(event: &Event) -> &'static str {
         Event::StopFailed { .. } => "stop failed",
         Event::LeftBehind { .. } => "left behind",
         Event::LastLeases { .. } => "last leases",
-        Event::Upgraded { .. } => "upgraded",
         Event::Restored => "restored",
         Event::CheckChanged { .. } => "check changed",
         Event::Conflict { .. } => "conflict",
@@ -192,7 +191,6 @@ fn kind(event: &Event) -> &'static str {
         Event::Heartbeat => "heartbeat",
         Event::CopyAnswered { .. } => "copy",
         Event::CarrierAnswered { .. } | Event::TestCarrier { .. } => "carrier",
-        Event::Timing { .. } => "timing",
         Event::Shutdown => "shutdown",
         Event::Delivered { message, .. } => match message {
             GroupMessage::SyncStart { .. } => "message sync-start",

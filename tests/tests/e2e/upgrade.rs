@@ -1,16 +1,12 @@
-//! A cluster in service is upgraded node by node, as on the page on operations. From the same programs, this tests the
-//! effect of an upgrade on a running cluster. From an older revision (`make upgrade-from REV=…`, which passes its
-//! package in `SFHA_OLD_DEB`), it also tests that the two versions work together. The tests in [`any_release`] are
-//! also for 0.1.0, which is not upgraded node by node.
+//! A cluster in service is upgraded node by node from the previous release, as on the page on versions.
+//! `make upgrade-from REV=…` passes its package in `SFHA_OLD_DEB`. The tests in [`older`] are for the releases before it.
 
 use std::fs;
-use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use serde_json::Value;
 use sfha_core::state::token::Token;
-use sfha_proto::compat::Feature;
 use sfha_tests::cluster::{Cluster, MAX_WAIT, VIP, package};
 use sfha_tests::database::{self, Primaries, Writer, wait_in_sync};
 use sfha_tests::lab::{Debian, Lab, LabOptions, Node, ProbeReport, Silence, wait_until};
@@ -20,30 +16,12 @@ use crate::containers;
 use crate::recipes::{holder, on_all};
 use crate::redis::{redis, replicate_volatile};
 
-#[path = "upgrade/any_release.rs"]
-mod any_release;
+#[path = "upgrade/older.rs"]
+mod older;
 
-/// Older than any real version.
-const OLD: &str = "0.0.1";
-
-/// The package to upgrade from, under an older version than that of the one to upgrade to.
-fn previous(folder: &Path) -> PathBuf {
-    let programs = std::env::var_os("SFHA_OLD_DEB").map_or_else(|| package().unwrap(), PathBuf::from);
-    let (root, file) = (folder.join("root"), folder.join("previous.deb"));
-    let dpkg = |args: &[&Path], options: &[&str]| {
-        let done = Command::new("dpkg-deb").args(options).args(args).status().unwrap();
-        assert!(done.success());
-    };
-    dpkg(&[&programs, &root], &["--raw-extract"]);
-    let control = root.join("DEBIAN/control");
-    let text = fs::read_to_string(&control).unwrap();
-    let old =
-        |line: &str| if line.starts_with("Version:") { format!("Version: {OLD}") } else { line.to_owned() };
-    let text: Vec<String> = text.lines().map(old).collect();
-    fs::write(&control, text.join("\n") + "\n").unwrap();
-    dpkg(&[&root, &file], &["--root-owner-group", "-Zgzip", "-z1", "--build"]);
-    fs::remove_dir_all(&root).unwrap();
-    file
+/// The package to upgrade from.
+fn previous() -> PathBuf {
+    std::env::var_os("SFHA_OLD_DEB").expect("no old package: run `make upgrade-from REV=…`").into()
 }
 
 /// Interruptions that have ended; the last probes may still be answered.
@@ -66,7 +44,7 @@ fn lost_in_moves_only(report: &ProbeReport) {
     }
 }
 
-/// A service with two roles: its record needs state format 3.
+/// The state records where such a service last ran.
 fn add_two_roles(cluster: &Cluster) {
     for node in cluster.lab().nodes() {
         for unit in ["app", "app-standby"] {
@@ -85,12 +63,10 @@ fn stored_state(cluster: &Cluster, node: usize) -> Value {
 #[test]
 #[ignore = "needs the lab"]
 fn an_upgrade_node_by_node_loses_no_packet_but_while_an_address_is_handed_over() {
-    let folder = tempfile::tempdir().unwrap();
-    let cluster = old_nodes("upgrade", folder.path());
+    let cluster = old_nodes("upgrade");
     cluster.form().unwrap();
     cluster.vip_add(0, WEB, VIP).unwrap();
     let first = cluster.wait_active(WEB, &cluster.all(), MAX_WAIT).unwrap();
-    let from = cluster.look(0).unwrap().version;
     add_two_roles(&cluster);
 
     let watcher = cluster.lab().watch_address(vip()).unwrap();
@@ -111,8 +87,6 @@ fn an_upgrade_node_by_node_loses_no_packet_but_while_an_address_is_handed_over()
         fs::copy(package().unwrap(), server.disk().join("root/new.deb")).unwrap();
         let said = server.sh("dpkg --force-unsafe-io --install /root/new.deb").unwrap();
         assert!(said.contains("systemctl try-restart sfha"), "{said}");
-        let version = server.sh("dpkg-query -W -f '${Version}' sfha").unwrap();
-        assert_ne!(version, OLD);
         assert_eq!(pids(), before, "an upgrade restarts nothing");
 
         server.exec_ok(&["systemctl", "try-restart", "sfha"]).unwrap();
@@ -122,15 +96,12 @@ fn an_upgrade_node_by_node_loses_no_packet_but_while_an_address_is_handed_over()
         let after = pids();
         assert_ne!(after[0], before[0], "the daemon is a new one");
         assert_eq!(after[1..], before[1..], "mesh and Corosync go on");
-        if node < 2 && from == "0.2.0" {
-            assert_eq!(stored_state(&cluster, 0)["format"], 2, "an old node is left");
-        }
     }
     wait_until("all disks to know where the service runs", MAX_WAIT, || {
         let holder = cluster.look(0).and_then(|status| status.services[0].holder.clone());
         cluster.all().into_iter().map(|node| stored_state(&cluster, node)).all(|state| {
             let recorded = &state["nodes"][state["last_runs"]["app"]["node"].to_string()]["name"];
-            state["format"] == 3 && holder.as_deref().is_some_and(|holder| recorded == holder)
+            holder.as_deref().is_some_and(|holder| recorded == holder)
         })
     })
     .unwrap();
@@ -153,8 +124,8 @@ fn an_upgrade_node_by_node_loses_no_packet_but_while_an_address_is_handed_over()
 }
 
 /// Nodes with the package to upgrade from, and no cluster yet.
-fn old_nodes(label: &str, folder: &Path) -> Cluster {
-    Cluster::on(Lab::up(&LabOptions::unique(label).package(previous(folder))).unwrap())
+fn old_nodes(label: &str) -> Cluster {
+    Cluster::on(Lab::up(&LabOptions::unique(label).package(previous())).unwrap())
 }
 
 fn upgrade(node: &Node) {
@@ -163,8 +134,8 @@ fn upgrade(node: &Node) {
 }
 
 /// Only the first node is upgraded.
-fn mixed_cluster(folder: &Path) -> Cluster {
-    let cluster = old_nodes("mixed", folder);
+fn mixed_cluster() -> Cluster {
+    let cluster = old_nodes("mixed");
     cluster.form().unwrap();
     upgrade(cluster.node(0));
     cluster.wait_in_step(&cluster.all(), MAX_WAIT).unwrap();
@@ -174,8 +145,7 @@ fn mixed_cluster(folder: &Path) -> Cluster {
 #[test]
 #[ignore = "needs the lab"]
 fn each_version_joins_the_other_and_the_doctor_reads_the_clocks_afterwards() {
-    let folder = tempfile::tempdir().unwrap();
-    let cluster = old_nodes("mixed-join", folder.path());
+    let cluster = old_nodes("mixed-join");
     upgrade(cluster.node(1));
     let token = cluster.init(0).unwrap().token;
     let altered = Token { channel: false, ..Token::decode(&token).unwrap() }.encode();
@@ -208,9 +178,8 @@ fn each_version_joins_the_other_and_the_doctor_reads_the_clocks_afterwards() {
 
 #[test]
 #[ignore = "needs the lab"]
-fn a_service_on_an_old_node_is_changed_from_a_new_one_and_its_log_names_the_version() {
-    let folder = tempfile::tempdir().unwrap();
-    let cluster = mixed_cluster(folder.path());
+fn a_service_on_an_old_node_is_changed_from_a_new_one_and_its_log_is_read() {
+    let cluster = mixed_cluster();
     let sh = |node, script: &str| cluster.node(node).sh(script).unwrap();
     on_all(&cluster, |node| {
         node.write_file("/etc/systemd/system/app.service", "[Service]\nExecStart=busybox httpd -f -p 8080\n")
@@ -224,11 +193,8 @@ fn a_service_on_an_old_node_is_changed_from_a_new_one_and_its_log_names_the_vers
     assert_eq!(holder(&cluster, "app", &[]), 1);
     assert_eq!(stored_state(&cluster, 1)["services"]["app"]["restarts"], 4);
 
-    let old = cluster.look(1).unwrap().version;
-    let expected =
-        if Feature::ServiceTools.is_in(&old) { "Started".into() } else { format!("node2 runs sfha {old}") };
-    let said = sh(0, "sfha --lang en service logs app 2>&1 || true");
-    assert!(said.contains(&expected), "{said}");
+    let said = sh(0, "sfha --lang en service logs app");
+    assert!(said.contains("Started"), "{said}");
 
     cluster.check_journals(&cluster.all()).unwrap();
     cluster.down().unwrap();
@@ -238,8 +204,7 @@ fn a_service_on_an_old_node_is_changed_from_a_new_one_and_its_log_names_the_vers
 #[test]
 #[ignore = "needs the lab"]
 fn nodes_of_both_versions_catch_up_from_each_other() {
-    let folder = tempfile::tempdir().unwrap();
-    let cluster = mixed_cluster(folder.path());
+    let cluster = mixed_cluster();
     for (away, name, ip) in [(2, "one", "10.77.0.101"), (0, "two", "10.77.0.102")] {
         cluster.node(away).cut().unwrap();
         let rest = if away == 2 { [0, 1] } else { [1, 2] };
@@ -266,8 +231,7 @@ fn nodes_of_both_versions_catch_up_from_each_other() {
 #[test]
 #[ignore = "needs the lab"]
 fn databases_and_a_compose_project_keep_their_data_through_an_upgrade() {
-    let folder = tempfile::tempdir().unwrap();
-    let old = previous(folder.path());
+    let old = previous();
     let options = LabOptions::unique("upgrade-data").with_volatile_disks().package(old);
     let cluster = Cluster::on(Lab::up(&options).unwrap());
     cluster.form().unwrap();
@@ -276,12 +240,7 @@ fn databases_and_a_compose_project_keep_their_data_through_an_upgrade() {
     on_all(&cluster, |node| database::install(node, "--wal-segsize=1").unwrap());
     database::admit_client(cluster.node(0)).unwrap();
     database::replicate(&cluster, "--stop-timeout 10s").unwrap();
-    // 0.3.0 keeps only what Redis has saved.
     replicate_volatile(&cluster, Debian::Bookworm);
-    for node in [0, 1] {
-        cluster.node(node).sh("echo save 3600 1 >>/etc/redis/redis.conf").unwrap();
-        redis(cluster.node(node), "config set save '3600 1'");
-    }
     assert_eq!(redis(cluster.node(0), "set before yes"), "OK");
     containers::follow(&cluster, "Un projet Compose");
     let (writer, primaries) = (
@@ -301,15 +260,6 @@ fn databases_and_a_compose_project_keep_their_data_through_an_upgrade() {
         writer.wait_written().unwrap();
         containers::wait_writes(&cluster, holder(&cluster, "wiki", &[]));
         assert_eq!([0, 1].map(|node| redis(cluster.node(node), "get before")), ["yes"; 2]);
-        // The record gets its floor once no node is old.
-        let format = if server.index() == 2 || Feature::WatchedCopies.is_in(&cluster.look(2).unwrap().version)
-        {
-            4
-        } else {
-            3
-        };
-        wait_until("the format", MAX_WAIT, || stored_state(&cluster, server.index())["format"] == format)
-            .unwrap();
     }
     let project = holder(&cluster, "wiki", &[]);
     cluster.node(project).cut().unwrap();
@@ -329,8 +279,7 @@ const UPLOADS: &str =
 #[test]
 #[ignore = "needs the lab"]
 fn a_volume_and_a_database_lose_no_write_of_their_clients_in_an_upgrade() {
-    let folder = tempfile::tempdir().unwrap();
-    let old = previous(folder.path());
+    let old = previous();
     let cluster = Cluster::on(
         Lab::up(&LabOptions::unique("upgrade-volume").with_volatile_disks().package(old)).unwrap(),
     );
@@ -366,11 +315,9 @@ fn a_volume_and_a_database_lose_no_write_of_their_clients_in_an_upgrade() {
         // Each version sends its snapshots to the other.
         let wait = "sfha status --wait 60s --mixed-versions";
         sh(0, &format!("{wait}; sfha failover app --to {}; {wait}", server.name()));
-        if server.index() == 0 && sh(1, "sfha --version") != sh(0, "sfha --version") {
+        if server.index() == 0 {
             sh(0, "sfha service restart db --all-copies; mkdir /srv/more; touch /srv/more/file");
-            // Folders can be added from 0.5.0 on.
-            let refusal = if sh(1, "sfha --version").contains(" 0.4.") { "| grep node-outdated" } else { "" };
-            sh(0, &format!("sfha --json service set app --replicate /srv/more --yes {refusal}"));
+            sh(0, "sfha service set app --replicate /srv/more --yes");
         }
         writer.wait_written().unwrap();
         let before = confirmed();

@@ -352,7 +352,7 @@ pub struct Hello {
     /// Services whose unit runs on its node and should not.
     #[serde(default)]
     pub strays: BTreeSet<String>,
-    /// It is about to stop.
+    /// It is about to stop, or takes nothing for another reason.
     pub leaving: bool,
     /// Always true. Without it, a node of 0.5.0 would hand no VIP over directly.
     #[serde(default)]

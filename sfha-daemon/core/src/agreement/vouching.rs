@@ -32,11 +32,9 @@ pub struct LeaseReport {
     pub closed: BTreeMap<NodeId, u64>,
     /// All nodes, by its state.
     pub nodes: BTreeSet<NodeId>,
-    /// The nodes that are known to run a release with leases.
+    /// All nodes again. A node of 0.5.0 only holds by its lease once it has found each of them here.
+    #[serde(default)]
     pub upgraded: BTreeSet<NodeId>,
-    /// The nodes that ran such a release according to the sender's disk, which may be outdated.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub remembered: BTreeSet<NodeId>,
     /// The missing nodes that were fenced, or are recorded as holding nothing.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub harmless: BTreeSet<NodeId>,

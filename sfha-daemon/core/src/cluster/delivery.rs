@@ -374,6 +374,17 @@ impl Cluster {
         self.outbox.multicast(GroupMessage::Hello(Box::new(hello)));
     }
 
+    /// This node may only learn from a round that a member is too old, or has been upgraded.
+    pub(super) fn correct_hello(&mut self) {
+        let has_reported = self.grants.ledger.leaving.contains(&self.settings.me);
+        if self.membership.rounds.is_in_step()
+            && !self.membership.leaving.has_begun()
+            && has_reported != self.membership.wants_nothing(self.local.held.len())
+        {
+            self.membership.ask_round(&mut self.outbox);
+        }
+    }
+
     fn hello_received(&mut self, from: Member, hello: Hello, now: Time) {
         if self.membership.rounds.is_collecting(hello.round) {
             self.membership.add_hello(node_context!(self), &mut self.outbox, from, hello, now);
@@ -393,7 +404,7 @@ impl Cluster {
     /// Ends the round if every member has sent its `Hello`.
     fn judge_round(&mut self, now: Time) {
         let Some((round, verdict, hellos)) = self.membership.rounds.finish() else { return };
-        self.membership.lease.merge(node_context!(self), &mut self.outbox, &hellos);
+        self.membership.lease.merge(node_context!(self), &hellos);
         self.grants.merge_hellos(group_context!(self), &hellos, now);
         self.local.handovers.new_ledger(round);
         let is_loss_accepted = self.log.restored.merge(&hellos);

@@ -115,15 +115,6 @@ impl FencingSettings {
         let has_agent = level.devices().iter().any(|device| matches!(device, Level::Agent(_)));
         if has_agent { self.safety.call_ms.max(LONGEST_AGENT_CALL_MS) } else { self.safety.call_ms }
     }
-
-    /// Whether a program that only knows format 1 of the state would misread these settings.
-    #[must_use]
-    pub fn is_extended(&self) -> bool {
-        let own = self.nodes.values().flat_map(|target| &target.levels);
-        self.levels.iter().chain(own).any(Level::is_group)
-            || self.nodes.values().any(|target| !target.agents.is_empty())
-            || self.webhook.as_ref().is_some_and(Webhook::is_extended)
-    }
 }
 
 /// The longest time that a fence agent may ask for, in milliseconds.
@@ -348,10 +339,6 @@ impl Webhook {
     #[must_use]
     pub const fn proves_nothing(&self) -> bool {
         self.status_url.is_none() && !self.answer_is_proof
-    }
-
-    fn is_extended(&self) -> bool {
-        !self.status_answer.is_default() || !self.parameters().is_empty()
     }
 }
 

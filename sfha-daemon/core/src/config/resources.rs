@@ -12,7 +12,6 @@ use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
 use sfha_proto::carrier::{Options, Via};
 
-use crate::config::ServiceKind;
 use crate::config::alerts::AlertSettings;
 use crate::config::fencing_settings::FencingSettings;
 use crate::config::provider::{self, Providers, RECORD};
@@ -331,38 +330,6 @@ impl Service {
             with: Vec::new(),
         }
     }
-
-    /// Whether the service has a setting that the first release lacks. The pattern names all fields, so that a new
-    /// field does not compile until it has been given a [format](crate::state::format).
-    pub(crate) fn is_extended(&self) -> bool {
-        let Self {
-            unit,
-            parameters,
-            standby_unit,
-            replicas: _,
-            local_data: _,
-            exclude: _,
-            prefer: _,
-            only: _,
-            critical: _,
-            restarts: _,
-            failure_expiry_s: _,
-            start_timeout_ms: _,
-            stop_timeout_ms: _,
-            cut_off_timeout_ms,
-            elsewhere: _,
-            with,
-        } = self;
-        let is_newer_kind = match ServiceKind::of(unit) {
-            ServiceKind::Systemd => false,
-            ServiceKind::Ocf(_) | ServiceKind::Compose(_) => true,
-        };
-        is_newer_kind
-            || !parameters.is_empty()
-            || standby_unit.is_some()
-            || *cut_off_timeout_ms != default_cut_off_timeout_ms()
-            || !with.is_empty()
-    }
 }
 
 impl Service {
@@ -553,9 +520,9 @@ impl Constraint {
         }
     }
 
-    /// Whether the first release knows this type.
+    /// Whether it is about exactly two resources.
     #[must_use]
-    pub fn is_old(&self) -> bool {
+    pub fn is_pair(&self) -> bool {
         matches!(self, Self::Colocation { .. } | Self::Order { .. })
     }
 

@@ -123,7 +123,6 @@ mod tests {
         ] {
             let mut state = ClusterState::new("c", profile, None, Node::new("n1", [10, 0, 0, 1].into()));
             assert_eq!(state.apply(&Command::PinProfile { on: is_pinned }).is_ok(), is_pinned);
-            assert_eq!(state.format, if is_pinned { 4 } else { 1 });
             assert_eq!(
                 profile_for_join(&state, nodes, round_trip).as_deref(),
                 expected,

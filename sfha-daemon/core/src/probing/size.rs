@@ -7,8 +7,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::time::Duration;
 
-use sfha_proto::compat::Feature;
-
 use super::packet::MAX_PACKET;
 use crate::ids::NodeId;
 use crate::time::{LONG_TICK, Time};
@@ -61,12 +59,6 @@ impl Datagram {
         let size = |mark| Some(u32::from_be_bytes(*bytes.strip_prefix(mark)?.first_chunk()?));
         size(PROBE).map(Self::Probe).or_else(|| size(ANSWER).map(Self::Answer))
     }
-}
-
-/// Whether that version of sfha answers. Older ones would log the probes as forged.
-#[must_use]
-pub fn is_answered_by(program: &str) -> bool {
-    Feature::SizeProbes.is_in(program)
 }
 
 /// Bytes of the headers of IP and UDP in a packet to that address.

@@ -7,6 +7,7 @@ use std::net::IpAddr;
 
 use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
+use sfha_proto::compat::Release;
 use sfha_proto::{ErrorCode, Failure};
 
 use crate::config::resources::{Configured, HealthCheck, Service, Vip};
@@ -252,7 +253,7 @@ impl ClusterState {
         self.tidy_last_runs();
         self.tidy_copies();
         self.tidy_suspensions();
-        self.format = self.needed_format();
+        self.format = Release::CURRENT.format();
         self.version += 1;
         Ok(())
     }

@@ -102,7 +102,7 @@ mod tests {
     use super::*;
     use crate::Command;
     use crate::config::qdevice::{Algorithm, DeviceCertificate, QDEVICE_PORT, Tls};
-    use crate::state::{EXTENDED_STATE_FORMAT, Node, STATE_FORMAT};
+    use crate::state::Node;
 
     fn device(host: &str) -> Qdevice {
         Qdevice { host: host.to_owned(), port: QDEVICE_PORT, algorithm: Algorithm::Ffsplit, tls: Tls::Off }
@@ -171,10 +171,8 @@ mod tests {
         configure(&mut state, None, None).unwrap();
         configure(&mut state, Some("10.0.0.8"), None).unwrap();
         assert!(state.corosync.old_device.is_empty());
-        assert_eq!(state.format, STATE_FORMAT, "0.1.0 can read it");
         configure(&mut state, Some("10.0.0.9"), None).unwrap();
         assert_eq!(state.corosync.old_device, [1, 2].into());
-        assert_eq!(state.format, EXTENDED_STATE_FORMAT);
 
         let version = state.corosync.config_version;
         let leave = |node, config_version| Command::LeaveOldDevice { node, config_version };
@@ -183,7 +181,6 @@ mod tests {
         assert!(state.apply(&leave(1, version)).is_err(), "twice");
         state.apply(&Command::RemoveNode { node: 2 }).unwrap();
         assert!(state.corosync.old_device.is_empty(), "a removed node reports nothing");
-        assert_eq!(state.format, STATE_FORMAT);
     }
 
     #[test]

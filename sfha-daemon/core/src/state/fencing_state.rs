@@ -247,22 +247,4 @@ impl FencingState {
     pub fn is_default(&self) -> bool {
         *self == Self::default()
     }
-
-    /// Whether a fencing by a group of devices is recorded.
-    #[must_use]
-    pub fn names_group(&self) -> bool {
-        let by_group = |record: &Record| match &record.phase {
-            Phase::Fencing(tried) | Phase::Verifying(tried) => tried.level.is_group(),
-            Phase::Fenced(Proof::Off(level) | Proof::Answer(level)) => level.is_group(),
-            _ => false,
-        };
-        let names_group = |entry: &Entry| {
-            let proof = match &entry.proof {
-                Some(Proof::Off(level) | Proof::Answer(level)) => Some(level),
-                _ => None,
-            };
-            entry.level.as_ref().into_iter().chain(proof).any(Level::is_group)
-        };
-        self.records.values().any(by_group) || self.history.iter().any(names_group)
-    }
 }

@@ -78,12 +78,6 @@ impl Record {
         self.replace.contains(&node) || self.request(node).is_some_and(|it| it.task == CopyTask::Rebuild)
     }
 
-    /// It has what only [`WatchedCopies`](sfha_proto::compat::Feature::WatchedCopies) knows.
-    #[must_use]
-    pub fn is_extended(&self) -> bool {
-        self.floor.is_some() || !self.requests.is_empty()
-    }
-
     /// Whether the node may have acknowledged writes that the primary lacks. The promise only covers nodes that have
     /// been in sync under this record.
     #[must_use]
@@ -109,12 +103,10 @@ pub enum CopyCommand {
     Record(Record),
     /// An operator declares the data of this node to be the service's.
     AcceptLoss(NodeId),
-    /// An operator agrees that the data of this node is moved aside.
-    Replace(NodeId),
     /// An operator has this replica restarted or rebuilt, in place of any earlier request.
     Ask(NodeId, CopyTask),
     /// Records the primary of a service that is about to be removed.
-    /// This is a separate command, because older nodes apply the removal too.
+    /// This is a separate command, as in 0.5.0.
     RememberPrimary,
     /// Changes nothing. Its sender learns from the acknowledgements that the removal of the service is on disk.
     ConfirmRemoval,
@@ -177,9 +169,7 @@ impl ClusterState {
                 return Err(ErrorCode::ConfigChanged.into());
             }
             CopyCommand::Record(record) => record.clone(),
-            CopyCommand::AcceptLoss(node) | CopyCommand::Replace(node) | CopyCommand::Ask(node, _)
-                if !self.allows(name, *node) =>
-            {
+            CopyCommand::AcceptLoss(node) | CopyCommand::Ask(node, _) if !self.allows(name, *node) => {
                 return Err(Failure::new(ErrorCode::NoCandidate).with("resource", name).with("what", "only"));
             }
             CopyCommand::AcceptLoss(node) => {
@@ -195,12 +185,6 @@ impl ClusterState {
                 }
                 record.requests.retain(|request| request.node != *node);
                 record.requests.push(Request { id: self.version + 1, node: *node, task: task.clone() });
-                record
-            }
-            CopyCommand::Replace(node) if self.is_in_sync(name, *node) => return Err(already("in-sync")),
-            CopyCommand::Replace(node) => {
-                let mut record = old.ok_or_else(|| already("not-running"))?.clone();
-                record.replace.insert(*node);
                 record
             }
         };

@@ -196,7 +196,6 @@ mod tests {
             endpoint: endpoint.clone(),
             initiator: 1,
         };
-        assert_eq!(state.format_for(&invite), 5);
         state.apply(&invite).unwrap();
         let called = wanted_peers(&state, 7, &BTreeSet::new(), &Holders::new(), 60).remove(0);
         assert_eq!(
@@ -204,7 +203,6 @@ mod tests {
             ("once", endpoint, Some(1))
         );
         redeem(&mut state);
-        assert_eq!(state.format, 1);
     }
 
     #[test]

@@ -200,7 +200,7 @@ mod tests {
             assert!(!report(&mut state, "a", stage, 3), "too late");
         }
         assert_eq!(state.secret_waits_for(|_| true), None);
-        assert_eq!((state.secrets.current.as_deref(), state.format), (Some("a"), 3));
+        assert_eq!(state.secrets.current.as_deref(), Some("a"));
         assert_eq!((state.secrets.config_version, state.corosync.config_version), (2, 2));
     }
 

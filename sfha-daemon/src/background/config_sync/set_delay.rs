@@ -1,9 +1,9 @@
 //! The first release did not store whether `fence_delay_on_node_left` was set to its default value. A node whose
-//! `config.yml` sets it reports that to the cluster as soon as every member can store it.
+//! `config.yml` sets it reports that to the cluster.
 
 use sfha_config::{Context, Shared};
 use sfha_core::Command;
-use sfha_proto::{ErrorCode, Failure};
+use sfha_proto::Failure;
 use tokio::time::Instant;
 
 use super::{ConfigSync, SYNC_DEADLINE};
@@ -21,25 +21,6 @@ impl ConfigSync {
         let Ok(Some(wanted)) = found else { return true };
         let command = Command::Configure { revision: state.revision, configured: Box::new((&wanted).into()) };
         propose(&self.core, command, Instant::now() + SYNC_DEADLINE).await.is_ok()
-    }
-
-    /// Sends new settings to the cluster. If a member runs the first release, without the fact that the delay was set:
-    /// such a member delays every fencing.
-    pub(super) async fn configure(
-        &self,
-        wanted: &Shared,
-        revision: u64,
-        until: Instant,
-    ) -> Result<(), Failure> {
-        let command = |wanted: &Shared| Command::Configure { revision, configured: Box::new(wanted.into()) };
-        match propose(&self.core, command(wanted), until).await {
-            Err(failure) if failure.code == ErrorCode::NodeOutdated && wanted.stonith.safety.always_delay => {
-                let mut wanted = wanted.clone();
-                wanted.stonith.safety.always_delay = false;
-                propose(&self.core, command(&wanted), until).await
-            }
-            other => other,
-        }
     }
 }
 

@@ -13,7 +13,6 @@ use sfha_proto::{ErrorCode, Failure};
 use tokio::time::sleep;
 use tracing::{info, warn};
 
-use super::book::Book;
 use crate::actuators::compose::Project;
 use crate::control::daemon::{Daemon, Mode};
 use crate::control::{cluster_requests, precopy, volume_requests};
@@ -44,21 +43,19 @@ pub async fn keep(daemon: Arc<Daemon>) {
     }
 }
 
-/// Runs each operation of both books, until the event loop has ended.
+/// Runs each operation, until the event loop has ended.
 async fn run_all(runtime: &Runtime) {
-    let (mut states, mut unrecorded) = (runtime.core.watch_state(), runtime.unrecorded.subscribe());
+    let mut states = runtime.core.watch_state();
     let (mut known, mut running) = (BTreeSet::new(), FuturesUnordered::new());
     loop {
-        for book in [Book::State, Book::Memory] {
-            for name in book.read(runtime).into_keys().filter(|name| known.insert((book, name.clone()))) {
-                running.push(async move { run(runtime, book, &name).await.map(|()| (book, name)) });
-            }
+        let state = runtime.core.state();
+        for name in state.operations.keys().filter(|name| known.insert((*name).clone())).cloned() {
+            running.push(async move { run(runtime, &name).await.map(|()| name) });
         }
         tokio::select! {
             changed = states.changed() => if changed.is_err() { return },
-            _ = unrecorded.changed() => {}
             Some(ended) = running.next() => match ended {
-                Ok(key) => drop(known.remove(&key)),
+                Ok(name) => drop(known.remove(&name)),
                 Err(_) => return,
             },
         }
@@ -66,16 +63,14 @@ async fn run_all(runtime: &Runtime) {
 }
 
 /// Carries out the orders of one operation until its record is gone. Fails when the event loop has ended.
-async fn run(runtime: &Runtime, book: Book, name: &str) -> Result<(), Failure> {
+async fn run(runtime: &Runtime, name: &str) -> Result<(), Failure> {
     let mut runner = Runner::default();
-    while let Some(operation) = book.read(runtime).remove(name) {
+    while let Some(operation) = runtime.core.state().operations.get(name).cloned() {
         let pause = if operation.end.is_none() { INTERVAL } else { SLOW_INTERVAL };
         let (operator, service) = (operation.by.clone().map(Into::into), name.to_owned());
         let decide = move |core: &sfha_core::Cluster, now| {
             // Compare with the core's own record: the published state may be a turn behind.
-            let is_own = book == Book::Memory
-                || (is_run_by(core, &operation) && core.state().operations.get(&service) == Some(&operation));
-            if is_own {
+            if is_run_by(core, &operation) && core.state().operations.get(&service) == Some(&operation) {
                 (runner.next(core, &service, &operation, now), runner)
             } else {
                 (None, Runner::default())
@@ -87,7 +82,7 @@ async fn run(runtime: &Runtime, book: Book, name: &str) -> Result<(), Failure> {
             sleep(pause).await;
             continue;
         };
-        let result = author::on_behalf_of(operator, carry_out(runtime, book, name, order, &mut runner)).await;
+        let result = author::on_behalf_of(operator, carry_out(runtime, name, order, &mut runner)).await;
         if let Err(failure) = &result {
             warn!(service = name, %failure, "a step of an operation has failed");
             sleep(SLOW_INTERVAL).await;
@@ -97,19 +92,13 @@ async fn run(runtime: &Runtime, book: Book, name: &str) -> Result<(), Failure> {
     Ok(())
 }
 
-async fn carry_out(
-    runtime: &Runtime,
-    book: Book,
-    name: &str,
-    order: Order,
-    runner: &mut Runner,
-) -> Result<(), Failure> {
+async fn carry_out(runtime: &Runtime, name: &str, order: Order, runner: &mut Runner) -> Result<(), Failure> {
     match order {
         Order::Record(change) => {
             if let Some(next) = change.operation.as_ref().map(|it| it.status(name, &runtime.core.state())) {
                 info!(service = name, kind = %next.kind, step = %next.step, problem = ?next.problem, "next step of an operation");
             }
-            book.write(runtime, change).await
+            super::record(runtime, change).await
         }
         Order::Restore { node, snapshot } => {
             let mut statuses = runtime.core.watch_status();

@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn messages_keep_their_order_and_are_sent_singly_beside_an_older_release() {
+    fn messages_keep_their_order_and_are_sent_singly_during_a_round() {
         let take = |name: &str| GroupMessage::Take { name: name.to_owned() };
         let messages = [take("a"), take("b"), GroupMessage::Leaving, take("c")];
         let payloads = |may_batch| encode(&messages, may_batch).map(Result::unwrap);

@@ -154,7 +154,6 @@ impl Runtime {
             history: api.history,
             links,
             started: Instant::now(),
-            unrecorded: watch::Sender::default(),
             kept,
             systemd,
             event_loop: tokio::spawn(event_loop.run()),

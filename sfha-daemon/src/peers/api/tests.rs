@@ -60,7 +60,7 @@ fn a_token_admits_one_node_which_may_repeat_its_request_until_it_is_a_member() {
             lan_address: None,
             by: None,
             round_trip_ms: None,
-            format: None,
+            format: Release::CURRENT.format(),
             witness: false,
         }))
     };

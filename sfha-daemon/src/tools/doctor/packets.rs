@@ -5,7 +5,6 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use sfha_core::probing::size::is_answered_by;
 use sfha_proto::doctor::{Level, Observation, Symptom};
 use sfha_proto::status::{ClusterStatus, NodeStatus, Phase};
 use tokio::net::TcpStream;
@@ -40,7 +39,7 @@ async fn reach(node: &NodeStatus, phase: Phase, databases: &Databases) -> Option
     let address = SocketAddr::new(node.address.parse().ok()?, MESH_API_PORT);
     let connection = tokio::time::timeout(CONNECT_TIMEOUT, TcpStream::connect(address)).await;
     let tcp = connection.is_ok_and(|connection| connection.is_ok());
-    let udp = match node.program.as_deref().is_some_and(is_answered_by) {
+    let udp = match node.program.is_some() {
         true => Some(echo::answers(address).await),
         false => None,
     };

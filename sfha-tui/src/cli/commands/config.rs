@@ -5,7 +5,6 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 use sfha_config::{Checked, Context, EXAMPLE, MAX_TEXT, check, check_if_shared};
-use sfha_proto::compat::Feature;
 use sfha_proto::config::{
     Applied, ApplyParams, Change, EntryKind, Exported, FileState, Finding, Propagated, ReloadParams, Reloaded,
 };
@@ -13,7 +12,7 @@ use sfha_proto::documents::{ConfigChecked, ConfigExample, ExplainedFinding, Relo
 use sfha_proto::message::method;
 use sfha_proto::{ErrorCode, Failure};
 
-use super::{READ_TIMEOUT, ask, call, check_version, session, show};
+use super::{READ_TIMEOUT, ask, call, session, show};
 use crate::cli::Global;
 use crate::cli::table::Table;
 use crate::jobs::{SURVEY_TIMEOUT, removal};
@@ -32,7 +31,6 @@ pub fn example(global: &Global) -> Result<(), Problem> {
 
 /// `sfha config-export`
 pub async fn export(global: &Global) -> Result<(), Problem> {
-    check_version(global, "config-export", Feature::ServiceTools).await?;
     let exported: Exported = call(global, method::CONFIG_EXPORT, &json!({}), READ_TIMEOUT).await?;
     show(global, &versioned(&exported), |_, _| exported.text.clone())?;
     if !global.json && !exported.masked.is_empty() {

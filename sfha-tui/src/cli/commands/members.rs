@@ -51,8 +51,7 @@ pub async fn set_own_site(global: &Global, node: &str, site: Option<&str>) -> Re
     outcome.inspect_err(|_| paint::err(&t!("site-not-set", node = node, site = site)))
 }
 
-/// Makes a node that has just joined a witness. A member of an older release admits a node without that role, and this
-/// request then fails with the name of that member.
+/// Makes this node a witness, also if it was a member before.
 pub async fn become_witness(global: &Global, node: &str) -> Result<(), Problem> {
     let params = WitnessParams { node: node.to_owned(), witness: true };
     let outcome = set_after_join(global, method::NODE_SET_WITNESS, &params).await;

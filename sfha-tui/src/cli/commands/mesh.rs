@@ -1,7 +1,6 @@
 //! `sfha mesh`
 
 use serde_json::json;
-use sfha_proto::compat::Feature;
 use sfha_proto::documents::{Tokens, versioned};
 use sfha_proto::mesh::{TokenListed, TokenMade};
 use sfha_proto::message::{
@@ -9,7 +8,7 @@ use sfha_proto::message::{
     RotateStep, TokenParams, method,
 };
 
-use super::{CHANGE_TIMEOUT, READ_TIMEOUT, ask, call, change, check_version, peer, rotate, show};
+use super::{CHANGE_TIMEOUT, READ_TIMEOUT, ask, call, change, peer, rotate, show};
 use crate::cli::{Global, MeshTask, Switch};
 use crate::text::problem::Problem;
 use crate::text::{format, t};
@@ -21,9 +20,6 @@ pub async fn run(global: &Global, task: MeshTask) -> Result<(), Problem> {
             show(global, &mesh, show::mesh)
         }
         MeshTask::Token { expires, ip, endpoint } => {
-            if endpoint.is_some() {
-                check_version(global, "--endpoint", Feature::NamedEndpoints).await?;
-            }
             let params = TokenParams { expires_s: expires.map(|time| time.as_secs()), ip, endpoint };
             let made: TokenMade = call(global, method::MESH_TOKEN, &params, CHANGE_TIMEOUT).await?;
             show(global, &made, show::token)
@@ -75,9 +71,6 @@ pub async fn run(global: &Global, task: MeshTask) -> Result<(), Problem> {
         }
         MeshTask::PeerConfig { name } => peer::config(global, &name).await,
         MeshTask::SetEndpoint { endpoint, node } => {
-            if node.is_some() {
-                check_version(global, "--node", Feature::NamedEndpoints).await?;
-            }
             let done = t!("done-endpoint", endpoint = endpoint.as_str());
             change(global, method::MESH_SET_ENDPOINT, &EndpointParams { endpoint, node }, done).await
         }

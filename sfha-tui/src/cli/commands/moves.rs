@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use serde_json::Value;
-use sfha_proto::compat::Feature;
 use sfha_proto::documents;
 use sfha_proto::message::{FailoverDone, FailoverParams, Moved, NodeParams, method};
 use sfha_proto::replication::{CopyState, CopyStatus, DriverProblem};
@@ -29,13 +28,6 @@ const CATCH_UP_NOTE_DELAY: Duration = Duration::from_secs(10);
 const EDIT_DELAY: Duration = Duration::from_secs(8);
 
 pub async fn failover(global: &Global, params: FailoverParams) -> Result<(), Problem> {
-    // A daemon of that version ignores `from`, and would move the resources of all nodes.
-    if params.from.is_some()
-        && !Feature::MoveFrom.is_in(&Connection::open(&global.socket).await?.greeting.sfha)
-    {
-        let (text, next) = (t!("daemon-outdated", option = "--from"), t!("daemon-restart"));
-        return Err(Problem::local("daemon-outdated", 1, text, Some(next)));
-    }
     if ask::asks(global) {
         confirm(global, &params).await?;
     }

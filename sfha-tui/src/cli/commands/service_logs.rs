@@ -4,12 +4,11 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use sfha_proto::ErrorCode;
-use sfha_proto::compat::Feature;
 use sfha_proto::documents::versioned;
 use sfha_proto::inspect::{LogParams, ServiceLog, ServiceLogLine};
 use sfha_proto::message::method;
 
-use super::{CHANGE_TIMEOUT, call, check_version, show};
+use super::{CHANGE_TIMEOUT, call, show};
 use crate::cli::{Global, ServiceLogsArgs};
 use crate::text::escape::visible;
 use crate::text::paint::{self, Paint};
@@ -20,7 +19,6 @@ use crate::text::{format, t};
 const FOLLOW_INTERVAL: Duration = Duration::from_secs(1);
 
 pub async fn run(global: &Global, args: ServiceLogsArgs) -> Result<(), Problem> {
-    check_version(global, "service logs", Feature::ServiceTools).await?;
     let params = LogParams { name: args.name, node: args.node, lines: args.lines, after: None };
     let log = fetch(global, &params).await?;
     if log.lines.is_empty() && params.lines != Some(0) && !args.follow && !global.json {

@@ -1,12 +1,11 @@
 //! `sfha service set` and `sfha vip set`
 
 use serde::Serialize;
-use sfha_proto::compat::Feature;
 use sfha_proto::config::Applied;
 use sfha_proto::message::method;
 use sfha_proto::settings::{ServiceSettings, SetParams, VipSettings};
 
-use super::{ask, call, check_version, session, show, status};
+use super::{ask, call, session, show, status};
 use crate::cli::set_args::{ResourceOptions, millis};
 use crate::cli::{Global, ServiceSetArgs, SetArgs, VipSetArgs};
 use crate::jobs::{SURVEY_TIMEOUT, checks, volumes};
@@ -55,7 +54,6 @@ async fn set<T: Serialize + Default + PartialEq>(
             Some(t!("set-no-option-next", command = command)),
         ));
     }
-    check_version(global, &command, Feature::ServiceTools).await?;
     let trial = SetParams { name: name.to_owned(), settings: &params.settings, dry_run: true };
     let mut applied: Applied = call(global, method, &trial, SURVEY_TIMEOUT).await?;
     let is_failing = match target.filter(|_| applied.changed) {

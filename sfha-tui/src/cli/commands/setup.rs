@@ -110,9 +110,6 @@ pub async fn join(global: &Global, args: JoinArgs) -> Result<(), Problem> {
     if is_opened {
         firewall::complete();
     }
-    if args.witness {
-        members::become_witness(global, &done.node).await?;
-    }
     members::set_own_site(global, &done.node, args.site.as_deref()).await?;
     super::show(global, &done, show::joined)
 }

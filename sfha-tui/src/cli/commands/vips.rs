@@ -5,7 +5,7 @@ use sfha_proto::carrier::Via;
 use sfha_proto::documents::{Vips, versioned};
 use sfha_proto::message::{NameParams, VipAddParams, VipAnnounceParams, VipsAnnounced, method};
 
-use super::{CHANGE_TIMEOUT, ask, call, carriers, change, check_only, session, show, show_done, status};
+use super::{CHANGE_TIMEOUT, ask, call, carriers, change, session, show, show_done, status};
 use crate::cli::{Global, VipTask, spelling};
 use crate::jobs::start;
 use crate::model::values;
@@ -24,12 +24,10 @@ pub async fn run(global: &Global, task: VipTask) -> Result<(), Problem> {
             if !matches!(carrier.via, None | Some(Via::Lan | Via::Mesh)) =>
         {
             let (name, address, interface) = spelling::vip(name, address, interface);
-            check_only(global, &only).await?;
             carriers::add(global, name, address, interface, only, carrier).await
         }
         VipTask::Test { name } => carriers::test(global, name).await,
         VipTask::Add { name, address, interface, only, .. } => {
-            check_only(global, &only).await?;
             let (name, address, interface) = spelling::vip(name, address, interface);
             let wrong = |why: String| {
                 Problem::local(

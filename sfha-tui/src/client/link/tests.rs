@@ -57,7 +57,7 @@ async fn it_comes_back_by_itself_when_the_daemon_does() {
     assert!(matches!(next(&mut events).await, LinkEvent::Lost(error) if error.is_no_daemon()));
     requests.send(Request { tag: 7, method: method::STANDBY, params: json!({}) }).await.unwrap();
     assert!(matches!(next(&mut events).await, LinkEvent::Answer { tag: 7, outcome: Err(_) }));
-    let _fake = Fake::listen(&socket, json!({"sfha": "0.1.0", "protocol": 1}), |request| {
+    let _fake = Fake::listen(&socket, json!({"sfha": "0.5.0", "protocol": 1}), |request| {
         match request["method"].as_str() {
             Some("subscribe") => subscribed(request),
             Some("history") => Vec::new(),

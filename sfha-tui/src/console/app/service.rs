@@ -68,9 +68,6 @@ impl Poll {
             |value| serde_json::from_value(value).map_err(|_| Failure::new(ErrorCode::Internal).into());
         let answer = answer.and_then(read).map_err(Problem::from);
         self.error = answer.as_ref().err().map(|problem| match problem {
-            _ if problem.is(ErrorCode::UnknownMethod) || problem.is(ErrorCode::NodeOutdated) => {
-                t!("screen-too-old")
-            }
             _ if problem.is(ErrorCode::NotPermitted) => t!("screen-not-permitted"),
             _ => visible(&problem.message.replace('\n', " ")),
         });

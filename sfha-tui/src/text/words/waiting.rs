@@ -68,8 +68,7 @@ fn reason(code: &WaitCause, name: &str) -> String {
 fn longer(code: &LongerWait) -> Option<String> {
     match code {
         LongerWait::NotCovered => Some(t!("waits-not-covered")),
-        LongerWait::OldVersion => Some(t!("waits-old-version")),
-        LongerWait::Other(_) => None,
+        LongerWait::OldVersion | LongerWait::Other(_) => None,
     }
 }
 

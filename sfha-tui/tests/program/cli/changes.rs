@@ -49,19 +49,22 @@ fn changes_are_sent_as_the_protocol_wants_them() {
     }
 }
 
-/// A daemon of 0.1.0 ignores `from` and would move the resources of all nodes.
 #[test]
-fn only_a_daemon_that_can_is_asked_to_empty_a_node() {
+fn a_daemon_that_is_too_old_is_asked_nothing() {
     let folder = tempfile::tempdir().unwrap();
     let socket = folder.path().join("old.sock");
     let old =
-        Fake::listen(&socket, json!({"sfha": "0.1.0", "protocol": 1}), |request| result(request, json!({})));
-    for line in ["failover --from node2 --json", "service add app app --with web"] {
-        let output = run(old.socket(), line);
-        assert_eq!((code(&output), old.requests()), (1, Vec::new()), "{line}");
-    }
+        Fake::listen(&socket, json!({"sfha": "0.4.0", "protocol": 1}), |request| result(request, json!({})));
+    let output = run(old.socket(), "failover --from node2 --lang en");
+    assert_eq!((code(&output), old.requests()), (1, Vec::new()));
+    assert!(stderr(&output).contains("0.4.0, which is too old"), "{}", stderr(&output));
+}
+
+#[test]
+fn a_daemon_of_the_previous_release_is_asked_to_empty_a_node() {
+    let folder = tempfile::tempdir().unwrap();
     let socket = folder.path().join("sfhad.sock");
-    let new = Fake::listen(&socket, json!({"sfha": "0.2.0", "protocol": 1}), |request| {
+    let new = Fake::listen(&socket, json!({"sfha": "0.5.0", "protocol": 1}), |request| {
         let way = |name: &str, to: &str| json!({"name": name, "from": "node2", "to": to});
         let moves = [way("db", "node3"), way("mail", "node1"), way("web", "node3")];
         let moved = json!({"schema": 1, "moved": ["db", "mail", "web"], "to": "node3", "elapsed_ms": 4,

@@ -5,6 +5,7 @@
 use sfha_core::NodeId;
 use sfha_core::config::resources::Service;
 use sfha_core::state::in_sync::CopyCommand;
+use sfha_proto::replication::CopyTask;
 use sfha_sim::Commit::Synchronous;
 
 use super::*;
@@ -35,10 +36,13 @@ fn far_third() -> Script {
 #[test]
 fn the_consent_to_replace_a_far_copy_ends_once_it_follows() {
     far_third().run(|s| {
-        let may_replace = |s: &Run| s.core(2, |core| core.state().copies["db"].replace.contains(&3));
+        let may_replace = |s: &Run| s.core(2, |core| core.state().copies["db"].may_replace(3));
         s.power_off(&[3]);
         s.wait(secs(8));
-        s.command(2, Command::Copies { service: "db".into(), command: CopyCommand::Replace(3) });
+        s.command(
+            2,
+            Command::Copies { service: "db".into(), command: CopyCommand::Ask(3, CopyTask::Rebuild) },
+        );
         s.until(may_replace);
         s.throughout(secs(8), may_replace);
         s.power_on(3);

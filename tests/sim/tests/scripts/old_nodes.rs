@@ -29,24 +29,28 @@ fn what_runs_stays_where_it_is_and_nothing_starts_until_the_old_node_has_gone() 
 }
 
 #[test]
-fn what_an_old_node_may_have_taken_is_waited_for() {
-    Script::nodes(3).app_on(1).seeds(3).run(|s| {
-        // The old node does not learn of its own weakness, so it keeps its place in its own plan only.
+fn old_nodes_give_nothing_back_to_a_preferred_node_that_is_upgraded_first() {
+    Script::nodes(3).vip_on(1).app_on(1).seeds(3).run(|s| {
         s.stop_daemon(1);
-        s.until(|s| s.holds(2, "app"));
-        s.install(1, Version::TooOld);
+        [3, 2].into_iter().for_each(|node| install(s, node, Version::TooOld));
+        s.until(|s| s.holds(3, "vip") && s.holds(3, "app"));
         s.start_daemon(1);
-        s.wait(secs(2));
-        s.observe(1, crate::status::no_guard());
-        s.wait(secs(1));
+        s.throughout(secs(5), |s| s.holds(3, "vip") && s.holds(3, "app"));
+    });
+}
+
+#[test]
+fn what_an_old_node_may_have_taken_is_waited_for() {
+    Script::nodes(3).app_on(2).seeds(3).run(|s| {
+        install(s, 1, Version::TooOld);
         s.stop_daemon(2);
         s.until(|s| s.holds(1, "app"));
-        s.start_daemon(2);
-        s.wait(secs(2));
+        // The other two never see the old node's claim in a round.
         s.delay(Delay::Rings);
         s.isolate(&[1]);
         s.form_ring(&[2, 3]);
-        s.until(|s| s.holds(2, "app"));
+        s.start_daemon(2);
+        s.until(|s| s.holds(2, "app") || s.holds(3, "app"));
     });
 }
 

@@ -5,7 +5,7 @@ use sfha_proto::readiness::Obstacle;
 
 use super::*;
 
-pub fn no_guard() -> Event {
+fn no_guard() -> Event {
     Event::Condition { condition: Box::new(Condition { is_guard_down: true, ..Condition::default() }) }
 }
 

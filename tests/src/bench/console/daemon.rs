@@ -171,7 +171,7 @@ impl Shared {
 
 fn serve(mut stream: UnixStream, shared: &Mutex<Shared>) {
     let Ok(reader) = stream.try_clone() else { return };
-    if writeln!(stream, "{}", json!({"sfha": "0.1.0", "protocol": 1})).is_err() {
+    if writeln!(stream, "{}", json!({"sfha": "0.5.0", "protocol": 1})).is_err() {
         return;
     }
     for line in BufReader::new(reader).lines().map_while(Result::ok) {

@@ -210,8 +210,7 @@ fn a_takeover_stays_at_the_site_unless_something_else_decides() {
         ("no site", |s, _| s.nodes.get_mut(&1).unwrap().site = None, 2),
     ];
     for (case, setup, expected) in cases {
-        let (mut state, mut ledger) =
-            (cluster(), Ledger::default());
+        let (mut state, mut ledger) = (cluster(), Ledger::default());
         for id in [1, 4] {
             state.nodes.get_mut(&id).unwrap().site = Some("paris".into());
         }

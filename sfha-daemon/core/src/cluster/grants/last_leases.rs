@@ -85,7 +85,7 @@ impl Grants {
         for (name, service) in services.filter(|_| is_operational) {
             match ledger.slots.get(name) {
                 Some(Slot::Held { node, .. } | Slot::Lost { node: Some(node) }) => {
-                    let lease_ms = ledger.leases.get(name, *node);
+                    let lease_ms = ledger.leases.get(name, *node).filter(|_| !ledger.is_disputed);
                     has_changed |= last.given(&service.unit, lease_ms, now);
                 }
                 Some(Slot::Free) => drop(last.doubted.remove(&service.unit)),

@@ -36,7 +36,7 @@ impl Grants {
                 }
             }
         }
-        if cx.membership.rounds.is_confirmed() {
+        if cx.membership.rounds.is_confirmed() && !self.ledger.is_disputed {
             // A resource that was just given out may draw colocated ones along.
             for name in self.ledger.give_out(cx.state) {
                 out.dirty.mark_misplaced(&name);

@@ -4,13 +4,12 @@
 //!
 //! | cluster | a holder needs |
 //! |---|---|
-//! | fewer than three nodes, a quorum device, or an older member | quorum |
-//! | a missing node may run an older release, which would not wait for a lease | quorum and a lease |
+//! | fewer than three nodes, a quorum device, or a member without leases | quorum |
+//! | a node was too old when it last reported, and may not wait for a lease | quorum and a lease |
 //! | any other | a lease |
 
 mod closing;
 mod ring;
-mod upgraded;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -19,7 +18,6 @@ use sfha_proto::status::HoldRule;
 
 use self::closing::Closings;
 use self::ring::RingLease;
-use self::upgraded::Upgraded;
 use super::Membership;
 use crate::action::Action;
 use crate::agreement::message::{GroupMessage, Hello};
@@ -42,7 +40,6 @@ pub(crate) struct Lease {
     offer: Option<Offer>,
     /// The members of the last round that use leases.
     members: BTreeSet<Member>,
-    pub(crate) upgraded: Upgraded,
     /// The nodes that have not left this node's ring since its last round. Sent as [`LeaseReport::stayed`].
     stayed: BTreeSet<NodeId>,
     /// The end of the lease that the keeper has obtained, while it lasts.
@@ -107,18 +104,6 @@ impl Lease {
         self.last_promise
     }
 
-    pub(super) fn are_all_upgraded(&self, cx: &NodeContext<'_>) -> bool {
-        cx.state.nodes.keys().all(|node| self.upgraded.known().contains(node))
-    }
-
-    pub(crate) fn rule(&self, cx: &NodeContext<'_>) -> HoldRule {
-        match (self.is_in_use(), self.are_all_upgraded(cx)) {
-            (false, _) => HoldRule::Quorum,
-            (true, false) => HoldRule::QuorumAndLease,
-            (true, true) => HoldRule::Lease,
-        }
-    }
-
     fn end(&self) -> Option<Time> {
         self.until.max(self.ring.end())
     }
@@ -155,8 +140,7 @@ impl Lease {
             ticket: self.own?,
             closed: self.closings.closed().clone(),
             nodes: cx.state.nodes.keys().copied().collect(),
-            upgraded: self.upgraded.known().clone(),
-            remembered: self.upgraded.remembered().clone(),
+            upgraded: cx.state.nodes.keys().copied().collect(),
             harmless,
             tickets: self.tickets.clone(),
             stayed: self.stayed.clone(),
@@ -165,13 +149,9 @@ impl Lease {
         })
     }
 
-    pub(crate) fn merge(&mut self, cx: &NodeContext<'_>, out: &mut Outbox, hellos: &BTreeMap<Member, Hello>) {
+    pub(crate) fn merge(&mut self, cx: &NodeContext<'_>, hellos: &BTreeMap<Member, Hello>) {
         let reports = || hellos.iter().filter_map(|(member, hello)| Some((*member, hello.lease.as_ref()?)));
         self.members = reports().map(|(member, _)| member).collect();
-        self.upgraded.merge(cx, hellos);
-        if self.own.is_some() {
-            self.upgraded.remember(cx, out, hellos);
-        }
         let tickets = reports().map(|(member, report)| (member.node, report.ticket)).collect();
         let tickets = (self.members.len() == hellos.len()).then_some(tickets);
         self.offer = Some(Offer { tickets, verdict: verdict(cx.me, hellos) });
@@ -213,6 +193,19 @@ impl Lease {
 }
 
 impl Membership {
+    /// Whether a node was too old when it last reported, be it a member or not.
+    pub(super) fn knows_old_node(&self, cx: &NodeContext<'_>) -> bool {
+        self.rounds.old_nodes().any(|(node, _)| cx.state.nodes.contains_key(&node))
+    }
+
+    pub(crate) fn hold_rule(&self, cx: &NodeContext<'_>) -> HoldRule {
+        match (self.lease.is_in_use(), self.knows_old_node(cx)) {
+            (false, _) => HoldRule::Quorum,
+            (true, true) => HoldRule::QuorumAndLease,
+            (true, false) => HoldRule::Lease,
+        }
+    }
+
     /// Quorum is confirmed: this node names the tickets of the round from now on. Returns whether that is news.
     pub(crate) fn accept_tickets(&mut self, cx: &NodeContext<'_>, holds: usize, now: Time) -> bool {
         let Some(Offer { tickets, verdict }) = self.lease.offer.take() else { return false };
@@ -242,6 +235,7 @@ impl Membership {
     /// Follows the passing of time and the loss of quorum.
     pub(super) fn review_lease(&mut self, cx: &NodeContext<'_>, holds: usize, now: Time) {
         let (has_quorum, is_operational) = (self.is_quorate_throughout(), self.is_operational());
+        let knows_old_node = self.knows_old_node(cx);
         let lease = &mut self.lease;
         if lease.is_in_use() && !can_lease(cx) && is_operational {
             lease.stop(cx, now);
@@ -258,8 +252,7 @@ impl Membership {
         let has_lease = lease.allows_start();
         lease.first_by.take_if(|by| has_lease || *by <= now);
         lease.has_lapsed &= !is_operational;
-        lease.suffices =
-            lease.is_in_use() && lease.until.is_some() && !lease.has_lapsed && lease.are_all_upgraded(cx);
+        lease.suffices = lease.is_in_use() && lease.until.is_some() && !lease.has_lapsed && !knows_old_node;
         lease.has_lapsed |= !has_quorum && !lease.suffices;
         if holds > 0 && !has_lease && lease.first_by.is_none() && !lease.has_lapsed {
             self.lapse();
@@ -327,8 +320,9 @@ impl Membership {
             true => self.lease.end(),
             false => self.heartbeat.proven().filter(|_| has_most_nodes).map(|sent| sent + timing.detection()),
         };
-        // An older release would not wait for the VIPs of a dead daemon for that long.
-        let end = end.filter(|_| self.may_hold() && self.lease.are_all_upgraded(cx));
+        // A node that is too old would not wait for the VIPs of a dead daemon for that long.
+        let end =
+            end.filter(|_| self.may_hold() && self.lease.last_issuer.is_some() && !self.knows_old_node(cx));
         end.map_or(Duration::ZERO, |end| end.since(now).min(timing.max_grace()))
     }
 }

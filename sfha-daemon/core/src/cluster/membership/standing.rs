@@ -103,6 +103,12 @@ impl Membership {
         self.is_operational() && self.rounds.is_established()
     }
 
+    /// Whether this node reports that it is about to stop. Beside a member that is too old, an idle node does so, too.
+    /// That member would otherwise release its resources for a node that takes none.
+    pub(crate) fn wants_nothing(&self, holds: usize) -> bool {
+        self.leaving.has_begun() || (holds == 0 && self.rounds.old_member().is_some())
+    }
+
     /// Whether the other nodes may have recorded, unknown to this node, that it holds nothing. They would then not wait
     /// for it. Corosync alone can give this node quorum again, but only the other daemons can tell it about the record.
     pub(crate) fn may_have_missed_its_record(&self, cx: &NodeContext<'_>) -> bool {

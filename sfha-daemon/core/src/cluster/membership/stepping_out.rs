@@ -298,7 +298,7 @@ impl Membership {
             ..Row::default()
         };
         let ring = self.group.quorum().map(|quorum| quorum.members.clone()).unwrap_or_default();
-        let ring = (!self.lease.is_in_use() || !self.lease.are_all_upgraded(cx)).then_some(&ring);
+        let ring = (!self.lease.is_in_use() || self.knows_old_node(cx)).then_some(&ring);
         self.stepping_out.forget_if_late(pace);
         let SteppingOut { survey, surveying, clones, reported_clones, .. } = &mut self.stepping_out;
 

@@ -302,31 +302,6 @@ fn new_vips_cause_no_test_of_the_others_and_their_calls_share_one_budget() {
 }
 
 #[test]
-fn what_came_with_this_version_needs_the_third_format() {
-    let lab = Lab::new(1);
-    let state = lab.nodes[&1].state();
-    for (via, option, format) in [
-        (Via::Ovh, "block", 2),
-        (Via::HetznerRobot, "block", 3),
-        (Via::Aws, "region", 2),
-        (Via::Aws, "private_ips", 3),
-        (Via::Openstack, "region", 3),
-        (Via::Cloudflare, "zone", 3),
-        (Via::Route53, "zone_id", 3),
-    ] {
-        let (mut of_vip, mut of_provider) = (state.configured(), state.configured());
-        let vip = Vip::new("203.0.113.7/32".parse().unwrap());
-        let via_options = BTreeMap::from([(option.to_owned(), "x".to_owned())]);
-        of_provider.providers.entry(via).or_default().options = via_options.clone();
-        of_vip.vips.insert("public".to_owned(), Vip { via, via_options, ..vip });
-        for configured in [of_vip, of_provider].map(Box::new) {
-            let command = Command::Configure { revision: state.revision, configured };
-            assert_eq!(state.format_for(&command), format, "{via} {option}");
-        }
-    }
-}
-
-#[test]
 fn the_profile_changes_only_while_all_nodes_are_there() {
     let mut lab = Lab::new(3);
     lab.propose(2, 1, Command::SetProfile { profile: "wan".into() });

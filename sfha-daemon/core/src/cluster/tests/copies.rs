@@ -1,10 +1,9 @@
 //! On which node a service with two roles starts. [`Lab`] checks at every start that most disks name that node.
 
-use sfha_proto::ErrorCode;
 use sfha_proto::status::ResourceProblem;
 
 use super::harness::{Lab, Slow};
-use super::roles::{lab, pass_quickly, report_units, service, since};
+use super::roles::{lab, pass_quickly, report_units, since};
 use crate::agreement::impairments::Impairment;
 use crate::config::fencing_settings::{FencingSettings, Level};
 use crate::config::resources::Configured;

@@ -173,11 +173,9 @@ fn a_link_local_address_is_given_out_once_for_each_link() {
     };
     let mut lab = Lab::new(3);
     lab.propose(1, 1, on("lan", Some("eth1")));
-    assert_eq!(lab.nodes[&1].state().format, crate::state::STATE_FORMAT);
     lab.propose(1, 2, on("dmz", Some("eth2")));
     assert_eq!((lab.holders("lan"), lab.holders("dmz")), (vec![1], vec![1]));
     let state = lab.nodes[&1].state().clone();
-    assert_ne!(state.format, crate::state::STATE_FORMAT, "0.1.0 would refuse the command");
     let mut swapped = state.configured();
     for (name, interface) in [("lan", "eth2"), ("dmz", "eth1")] {
         swapped.vips.get_mut(name).unwrap().interface = Some(interface.into());

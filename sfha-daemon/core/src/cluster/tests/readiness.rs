@@ -152,7 +152,6 @@ fn data_that_stays_on_the_holder_makes_the_others_unready_until_it_is_meant_and_
         lab.tell(1, condition(Condition { local_data: found, ..Condition::default() }));
         lab.settle();
         assert_eq!([1, 2, 3].map(|viewer| obstacles(&lab, viewer)), [expected; 3]);
-        assert_eq!(lab.disks[&2].format == 4, local_data);
         lab.kill(1);
         lab.pass(60_000);
         assert!(lab.holders("s").contains(&2));

@@ -142,7 +142,7 @@ fn other_data_is_neither_followed_nor_replaced_before_an_operator_agrees() {
     lab.propose(1, 3, Command::RemoveNode { node: 2 });
     configure(&mut lab, 4, |it| it.services.get_mut("db").unwrap().only = vec!["n1".into()]);
     assert_eq!([reason(&lab, 3), reason(&lab, 4)], ["last-copy"; 2]);
-    ask(&mut lab, 5, CopyCommand::Replace(3));
+    ask(&mut lab, 5, CopyCommand::Ask(3, CopyTask::Rebuild));
     assert_eq!(in_sync(&lab), "n2 n3");
     // The consent was for that one time.
     lab.copies.of(3).data_id = "new".into();
@@ -407,7 +407,7 @@ fn a_file_only_brings_a_removed_service_back_from_its_last_primary() {
     keep(&mut lab, &[1, 3]);
     lab.propose(1, 3, Command::RemoveService { name: "db".into() });
     keep(&mut lab, &[1, 2, 3]);
-    assert_eq!((lab.disks[&2].format, lab.disks[&2].retired.len()), (5, 0));
+    assert_eq!(lab.disks[&2].retired.len(), 0);
     configure(&mut lab, 4, |it| drop(it.services.insert("db".into(), service(&[], 1))));
     assert_eq!(reason(&lab, 4), "source-is-old");
     lab.propose(1, 5, add(service(&[], 1)));

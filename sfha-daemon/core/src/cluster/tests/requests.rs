@@ -5,9 +5,7 @@ use std::collections::BTreeSet;
 use sfha_proto::ErrorCode;
 
 use super::harness::{Lab, Slow, add_vip};
-use crate::config::fencing_settings::{FencingSettings, Trust};
-use crate::config::resources::{Configured, Vip};
-use crate::state::{EXTENDED_STATE_FORMAT, Invite, MeshSettings, STATE_FORMAT};
+use crate::state::{Invite, MeshSettings};
 use crate::{Command, Event};
 
 #[test]

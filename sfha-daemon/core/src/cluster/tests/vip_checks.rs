@@ -5,7 +5,6 @@ use sfha_proto::status::ResourceProblem;
 use super::harness::Lab;
 use crate::agreement::impairments::Impairment;
 use crate::config::resources::WhenUnhealthy;
-use crate::state::EXTENDED_STATE_FORMAT;
 use crate::{Command, Event, NodeId};
 
 use WhenUnhealthy::{Move, Nowhere};
@@ -125,20 +124,4 @@ fn an_operator_cannot_move_a_vip_to_a_node_that_fails_its_check() {
     assert_eq!(lab.code(5), Some(sfha_proto::ErrorCode::NoCandidate));
     to(&mut lab, 6, None);
     assert_eq!(lab.holders("a"), [3]);
-}
-
-/// A node on 0.1.0 would take the check for one of all nodes, and drop `when_unhealthy`.
-#[test]
-fn both_settings_need_the_newer_format() {
-    for when_unhealthy in [Move, Nowhere] {
-        let mut state = lab(when_unhealthy).disks[&1].clone();
-        assert_eq!(state.format, EXTENDED_STATE_FORMAT);
-        let mut configured = state.configured();
-        configured.checks.clear();
-        let revision = state.revision;
-        state.apply(&Command::Configure { revision, configured: Box::new(configured) }).unwrap();
-        let is_extended = state.format == EXTENDED_STATE_FORMAT;
-        let text = serde_json::to_string(&state.vips).unwrap();
-        assert_eq!([is_extended, text.contains("when_unhealthy")], [when_unhealthy == Nowhere; 2]);
-    }
 }

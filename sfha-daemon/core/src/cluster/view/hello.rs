@@ -41,7 +41,7 @@ impl View<'_> {
             failures: self.local.services.failures(),
             verdicts: self.local.services.verdicts().clone(),
             strays: self.local.services.strays().clone(),
-            leaving: self.membership.leaving.has_begun(),
+            leaving: self.membership.wants_nothing(self.local.held.len()),
             hands_over: true,
             impairments: self.local.impairments.reported(),
             guarded,

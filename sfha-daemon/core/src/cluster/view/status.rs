@@ -71,7 +71,7 @@ impl View<'_> {
                     without: Vec::new(),
                     too_far: None,
                 }),
-                holds_by: Some(self.membership.lease.rule(self)),
+                holds_by: Some(self.membership.hold_rule(self)),
             },
             leader: leader.map(|id| state.node_name(id)),
             nodes: state.nodes.iter().map(node).collect(),

@@ -184,18 +184,15 @@ fn a_node_whose_daemon_is_stopping_misses_the_handover() {
 
 #[test]
 fn a_node_asks_those_that_it_has_met_since_it_last_asked() {
-    let n3_old = vec![("/nodes/2/program", json!("0.1.0"))];
-    let table: [(_, _, Option<&[u32]>); 6] = [
+    let table: [(_, _, Option<&[u32]>); 5] = [
         ("nothing happens", vec![vec![]], None),
         ("no quorum", vec![n2_online(false), phase("inquorate", 1)], None),
         ("n2 goes", vec![n2_online(false), phase("operational", 2)], Some(&[])),
         ("n2 returns", vec![n2_online(false), n2_online(true)], Some(&[2])),
         ("this node was suspended", vec![phase("operational", 3)], Some(&[2, 3])),
-        ("n3 cannot answer", vec![n3_old, phase("operational", 3)], Some(&[2])),
     ];
     for (case, steps, wanted) in table {
         let (mut scene, mut witnesses) = (Scene::new(), Witnesses::default());
-        scene.status["nodes"][2]["program"] = json!("0.2.0");
         let mut after = |changes: &Changes| {
             scene.after(1, changes);
             scene.cluster_status()

@@ -7,7 +7,7 @@ use proptest::prelude::*;
 use super::*;
 use crate::config::ocf;
 use crate::config::resources::{Constraint, HealthCheck};
-use crate::state::{EXTENDED_STATE_FORMAT, MAX_NODES, MeshSettings, STATE_FORMAT};
+use crate::state::{MAX_NODES, MeshSettings};
 
 fn cluster() -> ClusterState {
     let node = Node { public_key: Some("k1".into()), ..Node::new("n1", [10, 100, 0, 1].into()) };
@@ -389,21 +389,16 @@ fn maintenance_ends_automatically_at_the_latest_scheduled_time() {
 }
 
 #[test]
-fn a_site_has_a_valid_name_and_needs_format_4_until_it_is_removed() {
+fn a_site_has_a_valid_name_and_can_be_removed() {
     let mut state = ClusterState::new("c", "lan", None, Node::new("n1", [10, 0, 0, 1].into()));
-    for (node, site, refusal, format) in [
-        (1, Some("a b"), Some(ErrorCode::InvalidParameter), 1),
-        (2, Some("paris"), Some(ErrorCode::NotFound), 1),
-        (1, Some("paris"), None, 4),
-        (1, Some("paris"), Some(ErrorCode::AlreadySo), 4),
-        (1, None, None, 1),
+    for (node, site, refusal) in [
+        (1, Some("a b"), Some(ErrorCode::InvalidParameter)),
+        (2, Some("paris"), Some(ErrorCode::NotFound)),
+        (1, Some("paris"), None),
+        (1, Some("paris"), Some(ErrorCode::AlreadySo)),
+        (1, None, None),
     ] {
         let command = Command::SetSite { node, site: site.map(Into::into) };
-        assert_eq!(state.format_for(&command), 4);
-        assert_eq!(
-            (state.apply(&command).err().map(|it| it.code), state.format),
-            (refusal, format),
-            "{site:?}"
-        );
+        assert_eq!(state.apply(&command).err().map(|it| it.code), refusal, "{site:?}");
     }
 }

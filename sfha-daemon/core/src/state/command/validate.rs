@@ -102,7 +102,7 @@ impl ClusterState {
         if let Some(name) = names.into_iter().find(|name| !known(name)) {
             return Err(invalid("constraints", name, "unknown-resource"));
         }
-        let has_few = |constraint: &&Constraint| !constraint.is_old() && constraint.names().len() < 2;
+        let has_few = |constraint: &&Constraint| !constraint.is_pair() && constraint.names().len() < 2;
         if let Some(constraint) = self.constraints.iter().find(has_few) {
             return Err(invalid("constraints", &constraint.names().join(", "), "too-few"));
         }

@@ -23,7 +23,7 @@ impl Units for &FakeUnits {
     async fn start(&self) -> Result<(), Failure> {
         self.calls.borrow_mut().push("start");
         if let Some(answers) = self.answers {
-            let greeting = json!({"sfha": "0.1.0", "protocol": 1});
+            let greeting = json!({"sfha": "0.5.0", "protocol": 1});
             *self.fake.borrow_mut() = Some(Fake::listen(&self.socket, greeting, answers));
         }
         Ok(())
@@ -123,7 +123,7 @@ async fn a_daemon_that_was_started_here_is_stopped_on_failure() {
 async fn a_daemon_that_was_there_is_left_alone_on_failure() {
     let folder = tempfile::tempdir().unwrap();
     let units = units(&folder, None);
-    let _fake = Fake::listen(&units.socket, json!({"sfha": "0.1.0", "protocol": 1}), refused);
+    let _fake = Fake::listen(&units.socket, json!({"sfha": "0.5.0", "protocol": 1}), refused);
     run(&request(&units.socket, true, true, &units)).await.unwrap_err();
     assert_eq!(*units.calls.borrow(), Vec::<&str>::new());
 }
@@ -143,7 +143,7 @@ async fn a_daemon_at_another_socket_is_not_the_units() {
     let units = units(&folder, Some(done));
     let problem = run(&request(&units.socket, false, true, &units)).await.unwrap_err();
     assert_eq!((problem.code.as_str(), problem.exit), ("no-daemon", 3));
-    let _fake = Fake::listen(&units.socket, json!({"sfha": "0.1.0", "protocol": 1}), done);
+    let _fake = Fake::listen(&units.socket, json!({"sfha": "0.5.0", "protocol": 1}), done);
     run(&request(&units.socket, false, true, &units)).await.unwrap();
     assert_eq!(*units.calls.borrow(), Vec::<&str>::new());
 }

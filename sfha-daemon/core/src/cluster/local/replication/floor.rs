@@ -34,14 +34,12 @@ impl Floor {
     }
 
     /// The floor of a record with these nodes. Only a node that joins can lower it.
-    pub fn next(&self, cx: &GrantContext<'_>, old: &Record, in_sync: &BTreeSet<NodeId>) -> Option<u64> {
-        // A node that is away may run an older version.
-        let are_known = old.floor.is_some() || cx.membership.daemons().len() >= cx.state.nodes.len();
+    pub fn next(&self, old: &Record, in_sync: &BTreeSet<NodeId>) -> Option<u64> {
         let of = |node: &NodeId| {
             let stored = self.stored.get(node).copied();
             if old.in_sync.contains(node) { stored.max(old.floor) } else { stored.or(old.floor) }
         };
-        in_sync.iter().map(of).min()?.filter(|_| are_known)
+        in_sync.iter().map(of).min()?
     }
 
     pub fn is_due(&self, now: Time) -> bool {

@@ -357,7 +357,7 @@ fn next_record(
         .cloned()
         .partition(|it| cx.ledger.copy(name, it.node).is_some_and(|copy| copy.done == Some(it.id)));
     replace.extend(done.iter().filter(|it| it.task == CopyTask::Rebuild).map(|it| it.node));
-    let floor = primary.floor.next(cx, old, &in_sync);
+    let floor = primary.floor.next(old, &in_sync);
     if in_sync == old.in_sync
         && done.is_empty()
         && (floor == old.floor || !primary.floor.is_due(now))

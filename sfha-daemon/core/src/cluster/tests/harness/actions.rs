@@ -135,7 +135,7 @@ impl Lab {
                 let event = Event::Surveyed { datagram };
                 return self.net.datagrams.extend(nodes.into_iter().map(|to| (to, event.clone())));
             }
-            Action::SetLeaseTerms(_) | Action::Close(_) | Action::StoreUpgraded { .. } => {
+            Action::SetLeaseTerms(_) | Action::Close(_) => {
                 unreachable!("these cores have no keeper")
             }
             Action::LeaveRing => return self.done.push(format!("{id} leave the ring")),

@@ -282,10 +282,10 @@ fn a_restore_waits_for_the_stop_and_for_a_copy_and_is_then_forgotten() {
     scene.run(20);
     assert_eq!(scene.steps, ["stop n2", "restore n2", "start n2", "replicate"]);
     scene.are_copies_fed = true;
-    assert_eq!((scene.end(), scene.next_order(), scene.core().state().format), (None, None, 5));
+    assert_eq!((scene.end(), scene.next_order()), (None, None));
     scene.lab.pass(60_000);
     scene.next_order().map(|forget| scene.carry_out(forget)).unwrap().unwrap();
-    assert_eq!(scene.core().state().format, 4);
+    assert!(scene.core().state().operations.is_empty());
 }
 
 #[test]

@@ -221,19 +221,6 @@ fn a_folder_has_one_volume_until_all_nodes_have_handed_it_back() {
 }
 
 #[test]
-fn a_folder_is_only_added_if_no_node_would_create_it_empty() {
-    let state = lab(application("/srv/a")).nodes[&1].state().clone();
-    let format_with = |folders: &[&str]| {
-        let mut configured = Box::new(state.configured());
-        let replicas = configured.services.get_mut("db").unwrap().replicas.as_mut().unwrap();
-        replicas.max_lag_ms += 1000;
-        replicas.volume.folders.extend(folders.iter().map(ToString::to_string));
-        state.format_for(&Command::Configure { revision: state.revision, configured })
-    };
-    assert_eq!([format_with(&[]), format_with(&["/srv/b"])], [4, 5]);
-}
-
-#[test]
 fn a_service_without_a_successor_waits_for_its_stalled_disk() {
     let mut lab = lab(Service { only: vec!["n2".into()], ..application("/srv/a") });
     lab.copies.problem = Some(DriverProblem::DiskStalled);
@@ -283,7 +270,6 @@ fn a_node_that_is_needed_does_not_become_a_witness() {
     lab.propose(1, 3, Command::SetWitness { node: 1, witness: true });
     configure(&mut lab, 4, |it| it.vips.get_mut("b").unwrap().only = vec!["n1".into()]);
     assert_eq!((reason(&lab, 4), in_sync(&lab)), ("only-witnesses", "n2 n3".into()));
-    assert_eq!(lab.nodes[&1].state().format, 5);
 }
 
 #[test]

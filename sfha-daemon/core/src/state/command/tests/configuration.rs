@@ -99,7 +99,7 @@ fn an_inconsistent_configuration_is_refused_with_a_reason() {
 }
 
 #[test]
-fn a_standby_unit_belongs_to_one_service_and_needs_a_newer_format() {
+fn a_standby_unit_belongs_to_one_service() {
     let with_standby = |unit: &str| {
         let standby_unit = Some(unit.to_owned());
         configured(|c| c.services.get_mut("a").unwrap().standby_unit = standby_unit)
@@ -107,10 +107,8 @@ fn a_standby_unit_belongs_to_one_service_and_needs_a_newer_format() {
     assert_eq!(with_standby("b.service").unwrap_err().code, ErrorCode::AlreadyExists);
     let plain = configured(|_| {}).unwrap();
     let mut state = with_standby("replica.service").unwrap();
-    assert_eq!((plain.format, state.format), (STATE_FORMAT, EXTENDED_STATE_FORMAT));
     assert!(!serde_json::to_string(&plain).unwrap().contains("standby_unit"));
     state.apply(&Command::RemoveService { name: "a".into() }).unwrap();
-    assert_eq!(state.format, STATE_FORMAT);
 }
 
 #[test]
@@ -135,7 +133,7 @@ fn a_group_loses_a_removed_resource_and_ends_with_the_last_pair() {
     state.apply(&Command::RemoveService { name: "b".into() }).unwrap();
     assert_eq!(state.constraints, [group(&["a", "c"]), apart(&["web", "a"])]);
     state.apply(&Command::RemoveService { name: "a".into() }).unwrap();
-    assert_eq!((state.constraints.as_slice(), state.format), ([].as_slice(), STATE_FORMAT));
+    assert_eq!(state.constraints, []);
 }
 
 #[test]
@@ -152,31 +150,16 @@ fn a_service_goes_with_existing_resources_which_stay_as_long_as_it_does() {
         (&"wbe".into(), &"unknown-resource".into())
     );
     assert_eq!(state, before);
-    assert_eq!(
-        [add("web"), add("wbe")].map(|add| state.format_for(&add)),
-        [EXTENDED_STATE_FORMAT, STATE_FORMAT]
-    );
     state.apply(&add("web")).unwrap();
     assert_eq!(state.rules(), [colocation("app", "web"), order("web", "app")]);
     let failure = state.apply(&Command::RemoveVip { name: "web".into() }).unwrap_err();
     assert_eq!((failure.code, &failure.details["by"]), (ErrorCode::StillNeeded, &"app".into()));
     state.apply(&Command::RemoveService { name: "app".into() }).unwrap();
-    assert_eq!(state.format, STATE_FORMAT);
     state.apply(&Command::RemoveVip { name: "web".into() }).unwrap();
 }
 
 #[test]
-fn adding_a_service_with_its_check_needs_a_newer_format_than_storing_both() {
-    let mut state = cluster();
-    let (service, check) = (Box::new(Service::new("app.service")), Some(Box::new(check(None))));
-    let add = Command::AddService { name: "app".into(), service, check };
-    assert_eq!(state.format_for(&add), EXTENDED_STATE_FORMAT);
-    state.apply(&add).unwrap();
-    assert_eq!(state.format, STATE_FORMAT);
-}
-
-#[test]
-fn a_service_with_an_agent_brings_its_check_and_the_extended_format() {
+fn a_service_with_an_agent_brings_its_check() {
     let mut state = cluster();
     let unit = ocf::unit("heartbeat:Filesystem", "fs");
     let check = Some(Box::new(ocf::monitor("fs", &unit)));
@@ -186,12 +169,10 @@ fn a_service_with_an_agent_brings_its_check_and_the_extended_format() {
     let before = taken.clone();
     assert_eq!(taken.apply(&add).unwrap_err().code, ErrorCode::AlreadyExists);
     assert_eq!(taken, before, "refused as a whole");
-    assert_eq!(state.format_for(&add), EXTENDED_STATE_FORMAT);
     state.apply(&add).unwrap();
     assert_eq!(state.checks["fs"].service.as_deref(), Some("fs"));
     state.apply(&Command::RemoveService { name: "fs".into() }).unwrap();
     assert!(state.checks.is_empty());
-    assert_eq!(state.format, STATE_FORMAT);
 }
 
 #[test]

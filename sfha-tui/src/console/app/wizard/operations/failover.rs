@@ -1,6 +1,5 @@
 //! Moves the resources of a node, or a single one with what is colocated with it.
 
-use sfha_proto::compat::Feature;
 use sfha_proto::message::{FailoverDone, FailoverParams};
 
 use super::*;
@@ -32,9 +31,7 @@ pub static OPERATION: Operation = Operation {
 /// All resources of the leader, those of another node, or one resource.
 fn resources(app: &App) -> Vec<Choice> {
     let mut choices = vec![Choice { value: None, label: t!("choice-of-leader") }];
-    // A daemon of the first version does not know `from`.
-    let status = app.feed.status.iter().filter(|status| Feature::MoveFrom.is_in(&status.version));
-    let others = status.flat_map(|status| &status.nodes).filter(|node| !node.leader);
+    let others = app.feed.status.iter().flat_map(|status| &status.nodes).filter(|node| !node.leader);
     choices.extend(others.map(|node| {
         let name = node.name.as_str();
         Choice::new(name, t!("choice-of-node", node = name))
