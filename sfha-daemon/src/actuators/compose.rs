@@ -192,9 +192,9 @@ impl Project {
         devices.chain(model.mounts().filter_map(|it| it.source)).filter_map(classify).collect()
     }
 
-    /// Whether any of the named `containers` belongs to this project.
-    pub async fn has_any_of(&self, containers: &BTreeSet<String>) -> bool {
-        !containers.is_empty() && self.model().await.is_ok_and(|it| !it.containers().is_disjoint(containers))
+    /// The names by which other projects can join its containers. There are none if Compose cannot read the project.
+    pub async fn container_names(&self) -> BTreeSet<String> {
+        self.model().await.map(|it| it.containers()).unwrap_or_default()
     }
 
     /// Compose only reads the project again if it may have changed.

@@ -114,10 +114,14 @@ pub async fn set_auto_remove(runtime: &Runtime, params: AutoRemoveParams) -> Res
 }
 
 /// An address without a prefix length is its own network.
+pub fn vip_address(text: &str) -> Result<IpNet, Failure> {
+    let network = text.parse::<IpNet>().or_else(|_| text.parse::<IpAddr>().map(IpNet::from));
+    network.map_err(|_| invalid("address", text, "cidr"))
+}
+
 pub fn add_vip(runtime: &Runtime, params: VipAddParams) -> Result<Command, Failure> {
     let VipAddParams { name, address, interface, only } = params;
-    let network = address.parse::<IpNet>().or_else(|_| address.parse::<IpAddr>().map(IpNet::from));
-    let address = network.map_err(|_| invalid("address", &address, "cidr"))?;
+    let address = vip_address(&address)?;
     let interface = interface.map(|interface| bare_interface(&interface).to_owned());
     runtime.core.state().with_only(Command::AddVip { name, address, interface }, only)
 }

@@ -17,7 +17,7 @@ use crate::actuators::compose::outline::Outline;
 use crate::io::systemd::{Listed, Systemd};
 use crate::io::{cgroups, docker};
 
-pub(crate) mod names;
+mod names;
 mod ports;
 
 use ports::Ports;
@@ -53,6 +53,13 @@ impl Taken {
             units: state.services.values().flat_map(|it| it.units()).cloned().collect(),
         }
     }
+
+    /// Returns a free name for a unit as `service.add` takes it. That name is taken from then on.
+    pub fn take_name(&mut self, unit: &str) -> String {
+        let name = names::propose(unit, &self.names);
+        self.names.insert(name.clone());
+        name
+    }
 }
 
 pub async fn candidates(mut taken: Taken) -> Result<Vec<Candidate>> {
@@ -60,8 +67,7 @@ pub async fn candidates(mut taken: Taken) -> Result<Vec<Candidate>> {
     let (projects, others) = tokio::join!(projects(&taken, &ports), databases_and_units(&taken, &ports));
     let mut all = [projects, others?].concat();
     for candidate in &mut all {
-        candidate.name = names::propose(&candidate.unit, &taken.names);
-        taken.names.insert(candidate.name.clone());
+        candidate.name = taken.take_name(&candidate.unit);
     }
     Ok(all)
 }

@@ -52,7 +52,7 @@ const DESCRIBING_THE_NODE: [&str; 15] = [
 ];
 
 /// Where a project keeps its data on this node, and what else it uses there.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Data {
     /// The paths that the project uses. They need not exist yet.
     pub paths: Paths,
@@ -67,6 +67,8 @@ pub struct Data {
     pub mounts: Vec<String>,
     /// The containers of other projects whose network, processes or Docker volumes this project uses.
     pub joined: BTreeSet<String>,
+    /// The names by which other projects can join the containers of this one.
+    pub container_names: BTreeSet<String>,
 }
 
 /// Something on this node that a project writes to.
@@ -120,6 +122,7 @@ impl Project {
             unmovable: left_behind(stores.iter().filter(|it| it.path.is_none()), &[], &[]),
             mounts: mounts::of_host(),
             joined: &model.joined_containers() - &model.containers(),
+            container_names: model.containers(),
         })
     }
 

@@ -4,54 +4,45 @@ use sfha_core::agreement::placement::Constraints;
 use sfha_core::refusal::{invalid, not_found};
 use sfha_core::{ClusterState, Command};
 use sfha_proto::Failure;
-use sfha_proto::message::VipAddParams;
 use sfha_proto::protect::{PlannedVip, ProtectParams};
-use sfha_proto::status::VipState;
+use sfha_proto::status::{ClusterStatus, VipState};
 
-use super::free_name;
+use super::facts::Facts;
 use crate::actuators::compose::Project;
-use crate::control::cluster_requests;
-use crate::lifecycle::runtime::Runtime;
+use crate::control::cluster_requests::vip_address;
+use crate::inspect::find::Taken;
 
 const NEW_NAME: &str = "server";
 
-/// Returns the VIP, and the command that adds it if it is new. `free` is an address at which no host answers.
+/// Returns the VIP, and the command that adds it if it is new.
 pub fn choose(
-    runtime: &Runtime,
     state: &ClusterState,
-    params: &ProtectParams,
-    free: Option<String>,
+    Facts { status, found, .. }: &Facts,
+    wishes: &ProtectParams,
 ) -> Result<(PlannedVip, Option<Command>), Failure> {
-    let usual = || usual(runtime, state).filter(|_| params.address.is_none());
-    if let Some(name) = params.with.clone().or_else(usual) {
-        let vip = runtime
-            .status()
-            .vips
-            .into_iter()
-            .find(|it| it.name == name)
-            .ok_or_else(|| not_found("vip", &name))?;
-        if vip.state != VipState::Active || !vip.ready_on.contains(&state.node_name(runtime.node.me)) {
+    let usual = || usual(state, status).filter(|_| wishes.address.is_none());
+    if let Some(name) = wishes.with.clone().or_else(usual) {
+        let vip = status.vips.iter().find(|it| it.name == name).ok_or_else(|| not_found("vip", &name))?;
+        if vip.state != VipState::Active || !vip.ready_on.contains(&status.node) {
             return Err(invalid("with", &name, "protect-vip"));
         }
-        return Ok((PlannedVip { name, address: vip.address, new: false }, None));
+        return Ok((PlannedVip { name, address: vip.address.clone(), new: false }, None));
     }
-    let name = free_name(state, NEW_NAME);
-    let address = params.address.clone().or(free).ok_or_else(|| invalid("with", &name, "protect-address"))?;
-    let asked =
-        VipAddParams { name: name.clone(), address: address.clone(), interface: None, only: Vec::new() };
-    let mut configured = Box::new(state.after(&cluster_requests::add_vip(runtime, asked)?)?.configured());
+    let name = Taken::of(state).take_name(NEW_NAME);
+    let address = wishes.address.clone().or_else(|| found.lan_address.clone());
+    let address = address.ok_or_else(|| invalid("with", &name, "protect-address"))?;
+    let add = Command::AddVip { name: name.clone(), address: vip_address(&address)?, interface: None };
+    let mut configured = Box::new(state.after(&add)?.configured());
     // Prefer this node: the VIP has to work here before any project stops.
-    configured.vips.entry(name.clone()).and_modify(|it| it.prefer.push(state.node_name(runtime.node.me)));
-    Ok((
-        PlannedVip { name, address, new: true },
-        Some(Command::Configure { revision: state.revision, configured }),
-    ))
+    configured.vips.entry(name.clone()).and_modify(|it| it.prefer.push(status.node.clone()));
+    let command = Command::Configure { revision: state.revision, configured };
+    Ok((PlannedVip { name, address, new: true }, Some(command)))
 }
 
 /// Returns the VIP of the projects that this node already holds, or else the cluster's only VIP if no
 /// service is tied to it.
-fn usual(runtime: &Runtime, state: &ClusterState) -> Option<String> {
-    let (order, status) = (Constraints::of(state), runtime.status());
+fn usual(state: &ClusterState, status: &ClusterStatus) -> Option<String> {
+    let order = Constraints::of(state);
     let here = status
         .services
         .iter()
@@ -63,8 +54,8 @@ fn usual(runtime: &Runtime, state: &ClusterState) -> Option<String> {
 
 /// Refuses the plan if the new projects would draw running services to this node, or wait for a service
 /// that does not run.
-pub fn check_group(runtime: &Runtime, next: &ClusterState, vip: &str) -> Result<(), Failure> {
-    let (order, status) = (Constraints::of(next), runtime.status());
+pub fn check_group(next: &ClusterState, status: &ClusterStatus, vip: &str) -> Result<(), Failure> {
+    let order = Constraints::of(next);
     let is_new = |name: &String| status.services.iter().all(|it| it.name != *name);
     for service in status.services.iter().filter(|it| order.group_of(vip).contains(&it.name)) {
         let is_needed = order.thens(&service.name).iter().any(is_new);

@@ -7,80 +7,78 @@ use sfha_core::config::compose;
 use sfha_core::refusal::invalid;
 use sfha_core::state::sharing::Limits;
 use sfha_proto::Failure;
-use sfha_proto::inspect::Candidate;
-use sfha_proto::protect::{LeftBehind, LeftKind, ProtectParams, ProtectPlan, Skipped};
+use sfha_proto::protect::{LeftBehind, LeftKind, ProtectParams, Skipped};
 
-use crate::actuators::compose::{Data, Project};
-use crate::inspect::jobs;
-use crate::io::docker::{self, Container};
-use crate::storage::files;
+use super::facts::{Facts, ProjectFacts};
+use crate::actuators::compose::Data;
 
 const WEB_PORTS: [u16; 2] = [80, 443];
 
-pub struct Chosen {
-    pub folder: String,
-    pub data: Data,
-    /// The names of the project's running containers.
-    pub containers: Vec<String>,
-    pub devices: Vec<(LeftKind, String)>,
-    /// The project serves the web ports of the node, so clients reach the other projects only through it.
-    pub is_entrance: bool,
+/// The folders that the operator has named, or else those of all running projects, unless they are services already.
+pub fn wanted<'a>(
+    state: &ClusterState,
+    running: &'a BTreeSet<String>,
+    wishes: &'a ProtectParams,
+) -> BTreeSet<&'a str> {
+    let mut folders: BTreeSet<_> = match wishes.folders.as_slice() {
+        [] => running.iter().map(String::as_str).collect(),
+        named => named.iter().map(|it| it.trim_end_matches('/')).collect(),
+    };
+    folders.retain(|it| is_new(state, it));
+    folders
 }
 
-/// Chooses the projects to protect among those that are not services yet. A proxy comes after its applications, because
-/// it may only look them up when it starts.
-pub async fn choose(
+/// Returns the projects that can be protected, in the order of their additions. The others are added to `skipped`.
+pub fn choose<'a>(
     state: &ClusterState,
-    candidates: &[Candidate],
-    params: &ProtectParams,
-    plan: &mut ProtectPlan,
-) -> Result<Vec<Chosen>, Failure> {
-    // Ask Docker directly: `candidates` lacks the projects if Docker was slow.
-    let silent = |_| invalid("node", &plan.node, "project-docker");
-    let mut containers = docker::containers_of_all_projects().await.map_err(silent)?;
-    let others = docker::containers_without_project().await.map_err(silent)?;
-    containers.retain(|it| it.state.running);
-    let is_service = |unit: &str| state.services.values().any(|it| it.unit == unit);
-    let is_new = |folder: &&str| compose::unit(folder).is_none_or(|unit| !is_service(&unit));
-    let running = BTreeSet::from_iter(containers.iter().map(|it| it.folder()).filter(is_new));
-    let wanted = match params.folders.as_slice() {
-        [] => running.clone(),
-        named => named.iter().map(|it| it.trim_end_matches('/')).filter(is_new).collect(),
-    };
+    facts: &'a Facts,
+    wishes: &ProtectParams,
+    skipped: &mut Vec<Skipped>,
+) -> Result<Vec<&'a ProjectFacts>, Failure> {
+    let can_follow =
+        |Data { mounts, paths, .. }: &Data| Limits { state, mounts, excluded: &[] }.can_follow(&paths.folder);
     let mut chosen = Vec::new();
-    for folder in &wanted {
-        let own = Vec::from_iter(containers.iter().filter(|it| it.folder() == *folder));
-        match examine(state, folder, &own).await {
-            Err(error) if params.folders.is_empty() => {
-                plan.skipped.push(Skipped { project: (*folder).to_owned(), error })
+    for (folder, project) in &facts.projects {
+        let error = match project {
+            Ok(project) if can_follow(&project.data) => {
+                chosen.push(project);
+                continue;
             }
-            outcome => chosen.push(outcome?),
+            Ok(_) => invalid("folder", folder, "protect-folder"),
+            Err(error) => error.clone(),
+        };
+        if !wishes.folders.is_empty() {
+            return Err(error);
         }
+        skipped.push(Skipped { project: folder.clone(), error });
     }
-    // A project that joins another project's container comes last:
-    // it can only be tied to that project once the latter is a service.
-    chosen.sort_by_key(|it| (!it.data.joined.is_empty(), it.is_entrance));
-
-    let units = candidates.iter().filter(|it| it.running && !it.unit.starts_with(compose::PREFIX));
-    let left = (running.difference(&wanted).map(|it| (LeftKind::Project, (*it).to_owned())))
-        .chain(others.into_iter().map(|it| (LeftKind::Container, it)))
-        .chain(units.map(|it| (LeftKind::Unit, it.unit.clone())));
-    plan.left_behind.extend(left.map(|(kind, name)| LeftBehind { kind, name, service: None }));
-    let jobs = files::off_loop(|| Ok(jobs::find())).await?;
-    plan.left_behind.extend(jobs.into_iter().filter(|it| !is_service(&it.name)));
+    // A proxy comes after its applications, because it may only look them up when it starts. A project that joins another
+    // project's container comes last: it can only be tied to that project once the latter is a service.
+    chosen.sort_by_key(|it| (!it.data.joined.is_empty(), is_entrance(it)));
     Ok(chosen)
 }
 
-async fn examine(state: &ClusterState, folder: &str, running: &[&Container]) -> Result<Chosen, Failure> {
-    let project = compose::unit(folder).and_then(|unit| Project::of(&unit));
-    let project = project.ok_or_else(|| invalid("folder", folder, "project-path"))?;
-    project.check().await?;
-    let data = project.data().await?;
-    let limits = Limits { state, mounts: &data.mounts, excluded: &[] };
-    if !limits.can_follow(&data.paths.folder) {
-        return Err(invalid("folder", folder, "protect-folder"));
-    }
-    let is_entrance = running.iter().flat_map(|it| it.published()).any(|it| WEB_PORTS.contains(&it.port()));
-    let containers = running.iter().map(|it| it.name.trim_start_matches('/').to_owned()).collect();
-    Ok(Chosen { folder: folder.to_owned(), data, containers, devices: project.devices().await, is_entrance })
+/// Whether the project serves the web ports of the node, so that clients reach the other projects only through it.
+pub fn is_entrance(project: &ProjectFacts) -> bool {
+    project.ports.iter().any(|it| WEB_PORTS.contains(it))
+}
+
+/// Lists what runs on this node, and belongs neither to a service nor to a wanted project.
+pub fn left_behind(state: &ClusterState, facts: &Facts) -> Vec<LeftBehind> {
+    let projects = facts.running.iter().filter(|it| is_new(state, it) && !facts.projects.contains_key(*it));
+    let units =
+        facts.found.candidates.iter().filter(|it| it.running && !it.unit.starts_with(compose::PREFIX));
+    let left = (projects.map(|it| (LeftKind::Project, it)))
+        .chain(facts.containers_without_project.iter().map(|it| (LeftKind::Container, it)))
+        .chain(units.map(|it| (LeftKind::Unit, &it.unit)));
+    let jobs = facts.jobs.iter().filter(|it| !is_service(state, &it.name)).cloned();
+    left.map(|(kind, name)| LeftBehind { kind, name: name.clone(), service: None }).chain(jobs).collect()
+}
+
+fn is_new(state: &ClusterState, folder: &str) -> bool {
+    compose::unit(folder).is_none_or(|unit| !is_service(state, &unit))
+}
+
+fn is_service(state: &ClusterState, unit: &str) -> bool {
+    state.services.values().any(|it| it.unit == unit)
 }
