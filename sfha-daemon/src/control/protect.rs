@@ -7,6 +7,8 @@ mod findings;
 mod plan;
 mod projects;
 mod refusal;
+#[cfg(test)]
+mod tests;
 
 use sfha_core::state::operation::{Addition, Task};
 use sfha_core::{Command, operation};
