@@ -514,7 +514,7 @@ impl FailoverParams {
             .chain(self.names.iter().map(|name| format!("name={name}")))
             .collect();
         match &self.to {
-            // The first release knows only these two forms.
+            // These are the forms of the manual.
             None if parts.is_empty() => "failover".to_owned(),
             Some(to) if parts.len() == 1 => format!("failover:{to}"),
             _ => format!("failover:{}", parts.join(",")),
@@ -534,7 +534,7 @@ pub struct FailoverDone {
     pub to: String,
     /// Duration, in milliseconds.
     pub elapsed_ms: u64,
-    /// The move of each resource; empty from a daemon of the first release.
+    /// The move of each resource.
     #[serde(default)]
     #[schemars(extend("since" = crate::compat::V0_2))]
     pub moves: Vec<Moved>,

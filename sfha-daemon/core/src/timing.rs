@@ -414,7 +414,7 @@ const _: () = {
 mod tests {
     use super::*;
 
-    /// Nodes with older versions count on these times.
+    /// Nodes of the previous release count on these times.
     #[test]
     fn each_profile_has_its_released_times() {
         let all =

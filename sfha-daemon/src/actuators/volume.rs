@@ -116,7 +116,7 @@ impl<'a> Volume<'a> {
 
     pub async fn step(&self, step: Step, context: &Context, progress: impl Fn(u8)) -> Answer {
         let Context { generation, replace, is_idle, follows_edits, .. } = *context;
-        let is_primary = Some(context.address.is_some() && context.address == context.primary_address);
+        let is_primary = context.address.is_some() && context.address == context.primary_address;
         let (order, limit) = match (step, context.address.zip(context.primary_address)) {
             (Step::Stop, _) => return self.end().await,
             (Step::Start, Some((me, source))) if me == source && generation == 0 => {
@@ -125,14 +125,14 @@ impl<'a> Volume<'a> {
                     None => return Answer::Failed(DriverProblem::NoProject),
                 }
             }
-            (Step::Start, _) if is_primary == Some(true) && context.data_id.is_none() => {
+            (Step::Start, _) if is_primary && context.data_id.is_none() => {
                 (Order::StartChosen, Duration::MAX)
             }
             (Step::Start, _) => (Order::Start { import: None, is_primary }, Duration::MAX),
             (Step::Position, nodes) => {
                 let edits =
                     nodes.filter(|_| follows_edits).map(|(me, primary)| Source { me, primary, generation });
-                (Order::Position { is_idle, is_primary: is_primary == Some(true), edits }, QUERY_TIMEOUT)
+                (Order::Position { is_idle, is_primary, edits }, QUERY_TIMEOUT)
             }
             // Not `Lead`, which could arrive after the stop.
             (Step::Lead, _) => (Order::Confirm, QUERY_TIMEOUT),

@@ -407,7 +407,7 @@ pub async fn check_room(runtime: &Runtime, name: &str, nodes: &[NodeId], bytes: 
     check_nodes(runtime, name, nodes, None, Size(bytes)).await.map(drop)
 }
 
-/// A node that is away shows its problems in the status when it returns. The core refuses an older one.
+/// A node that is away shows its problems in the status when it returns.
 /// Returns the other containers and programs that use the new folders.
 async fn check_nodes(
     runtime: &Runtime,
@@ -454,7 +454,7 @@ async fn survey(
     folders: Vec<String>,
 ) -> Result<Survey, Failure> {
     let found: Result<Survey, Unfit> =
-        ask(runtime, node, name, Request::Survey { folders, unit: Some(unit.to_owned()) }).await?;
+        ask(runtime, node, name, Request::Survey { folders, unit: unit.to_owned() }).await?;
     found.map_err(|Unfit { problem, path }| {
         path.into_iter().fold(failed(runtime, node, &problem), |it, path| it.with("path", path))
     })

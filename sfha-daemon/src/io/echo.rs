@@ -63,7 +63,7 @@ pub async fn answers(daemon: SocketAddr) -> bool {
 
 /// The largest packet that reaches the daemon, if that is known to be less than `mtu`.
 pub async fn narrow_path(daemon: SocketAddr, mtu: u32) -> Option<u32> {
-    // An old version answers none.
+    // A firewall may let none through.
     largest(daemon, &[SMALL, mtu], ROUNDS).await.filter(|size| *size < mtu)?;
     let sizes: Vec<u32> = size::smaller(mtu).chain([mtu]).collect();
     largest(daemon, &sizes, ROUNDS).await.filter(|size| *size < mtu)

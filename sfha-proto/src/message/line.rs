@@ -15,7 +15,7 @@ pub struct Greeting {
     pub sfha: String,
     /// [`crate::PROTOCOL`] of the daemon.
     pub protocol: u32,
-    /// What the user of this connection may do; absent for root, and from the first release.
+    /// What the user of this connection may do; absent for root.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub right: Option<Right>,
 }

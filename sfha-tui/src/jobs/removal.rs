@@ -16,7 +16,7 @@ use sfha_proto::volume::Releases;
 use tokio::time::Instant;
 
 use super::watch::{Look, Verdict, settled};
-use super::{CHANGE_TIMEOUT, MOVE_TIMEOUT, READ_TIMEOUT, SURVEY_TIMEOUT, Session, operation};
+use super::{CHANGE_TIMEOUT, MOVE_TIMEOUT, READ_TIMEOUT, Session, operation};
 use crate::text::escape::visible;
 use crate::text::problem::Problem;
 use crate::text::t;

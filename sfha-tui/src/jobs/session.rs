@@ -13,7 +13,6 @@ use sfha_proto::status::ClusterStatus;
 use crate::client::Connection;
 use crate::demo::Caller;
 use crate::text::problem::Problem;
-use crate::text::t;
 use crate::text::words::{Sentence, Tone};
 
 /// Time limit of a request that changes nothing.

@@ -88,9 +88,6 @@ pub fn moved(done: &FailoverDone, list: impl Fn(Vec<String>) -> String) -> Vec<S
             None => nodes.push((&moved.to, vec![moved.name.clone()])),
         }
     }
-    if nodes.is_empty() {
-        nodes.push((&done.to, done.moved.clone()));
-    }
     let time = format::millis(done.elapsed_ms);
     let sentence = |(to, names): (&str, Vec<String>)| {
         t!("done-failover", count = names.len(), to = to, time = time.as_str(), names = list(names))

@@ -217,7 +217,7 @@ async fn api(token: &Token, at: SocketAddr, key: &str) -> Result<()> {
         lan_address: None,
         by: None,
         round_trip_ms: None,
-        format: None,
+        format: sfha_proto::compat::Release::CURRENT.format(),
         witness: false,
     }));
     for own in [&stranger, &invite] {
@@ -247,7 +247,7 @@ fn joins(token: &Token) -> Result<Vec<Vec<u8>>> {
             lan_address: None,
             by: None,
             round_trip_ms: None,
-            format: None,
+            format: sfha_proto::compat::Release::CURRENT.format(),
             witness: false,
         };
         serde_json::to_vec(&request)

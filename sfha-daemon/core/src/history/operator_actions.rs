@@ -75,7 +75,7 @@ impl Tracker {
         were_any
     }
 
-    /// Reports a change that a daemon has made by itself, or an operator on a node with the first release.
+    /// Reports a change that a daemon has made by itself.
     pub(super) fn changed_without_author(&mut self, version: u64) {
         let states = self.compared_state.as_ref().zip(self.state.as_ref());
         let found = states.map(|(before, after)| differences(before, after));

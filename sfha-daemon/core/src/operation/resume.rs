@@ -19,10 +19,8 @@ pub fn is_run_by(core: &Cluster, operation: &Operation) -> bool {
     }
 }
 
-/// The task that resumes a running project after its removal. `None` if the operation is not in the shared state, as
-/// beside an older node: the holder would not learn of the task.
+/// The task that resumes a running project after its removal.
 pub(super) fn task(facts: &Facts<'_>) -> Option<Task> {
-    facts.state.operations.get(facts.name)?;
     let service = facts.service().filter(|it| it.state == ServiceState::Active)?;
     ServiceKind::of(&service.unit).project()?;
     Some(Task::Resume { node: facts.state.node_id(service.holder.as_ref()?)?, unit: service.unit.clone() })

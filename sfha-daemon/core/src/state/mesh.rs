@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_node_is_called_at_the_endpoint_of_its_invite_which_older_nodes_cannot_store() {
+    fn a_new_node_is_called_at_the_endpoint_of_its_invite() {
         let (mut state, endpoint) = (cluster(), Some("192.0.2.9:51820".to_owned()));
         let (id, public_key) = ("i".to_owned(), "once".to_owned());
         state.apply(&Command::RevokeInvite { id: id.clone() }).unwrap();

@@ -46,7 +46,7 @@ pub enum Request {
     Survey {
         folders: Vec<String>,
         /// The unit of the service. Its processes do not count as other users of a folder.
-        unit: Option<String>,
+        unit: String,
     },
     /// A copy wants the snapshots of the primary of that generation.
     Feed {
@@ -104,9 +104,8 @@ pub enum Order {
     /// Creates the volume if there is none. The first primary imports its folders, some from other places.
     Start {
         import: Option<BTreeMap<String, String>>,
-        /// Whether the record names this node as the primary, which then imports added folders. An older daemon
-        /// leaves this out.
-        is_primary: Option<bool>,
+        /// Whether the record names this node as the primary, which then imports added folders.
+        is_primary: bool,
     },
     /// As `Start`, after an operator has declared the data of this node to be the service's.
     StartChosen,
@@ -162,7 +161,7 @@ pub struct Survey {
     pub compares: bool,
     /// The folders that do not exist.
     pub absent: Vec<String>,
-    /// What is at the path of each folder. An older node leaves this empty.
+    /// What is at the path of each folder.
     pub contents: Vec<Content>,
     pub users: Vec<FolderUsers>,
     /// The rights of the folders and of their parents, as far as they exist.

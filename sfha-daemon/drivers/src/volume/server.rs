@@ -110,7 +110,7 @@ impl Server {
             }
             Request::Order(order, settings) => self.carry_out(order, settings, &link),
             Request::Survey { folders, unit } => {
-                let survey = survey::survey(&self.name, &folders, unit.as_deref());
+                let survey = survey::survey(&self.name, &folders, &unit);
                 return if store().is_ok() || !is_alone() {
                     link.send(&survey)
                 } else {
@@ -351,7 +351,7 @@ impl Server {
                 running::forget(&self.name);
                 sources::forget(&self.name);
                 return self.carry_out(
-                    Order::Start { import: Some([].into()), is_primary: Some(true) },
+                    Order::Start { import: Some([].into()), is_primary: true },
                     store.settings(),
                     link,
                 );

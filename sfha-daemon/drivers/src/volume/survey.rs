@@ -21,8 +21,8 @@ const WRITE_TIME: Duration = Duration::from_secs(3);
 
 const MAX_NAMED: usize = 10;
 
-/// Surveys the folders at `paths`. An older daemon names no `unit`, and then the other users are not looked up.
-pub fn survey(name: &str, paths: &[String], unit: Option<&str>) -> Result<Survey, Unfit> {
+/// Surveys the folders at `paths`.
+pub fn survey(name: &str, paths: &[String], unit: &str) -> Result<Survey, Unfit> {
     let image = Image::of(name);
     let unfit = |error, path: Option<&String>| Unfit { problem: problem(&error), path: path.cloned() };
     image::check_host().and_then(|()| inventory::check_all()).map_err(|error| unfit(error, None))?;
@@ -40,7 +40,7 @@ pub fn survey(name: &str, paths: &[String], unit: Option<&str>) -> Result<Survey
             survey.contents.push(content);
             survey.rights.extend(parents::rights_of(Path::new(path).ancestors()));
             survey.absent.extend((content == Content::Absent).then(|| path.clone()));
-            survey.users.extend(unit.map(|unit| check_replaceable(path, unit)).transpose()?);
+            survey.users.push(check_replaceable(path, unit)?);
             Ok(())
         };
         examine().map_err(|error| unfit(error, Some(path)))?;

@@ -27,7 +27,7 @@ fn precopy_in(unit: &Unit) -> Precopied {
 fn start(unit: &Unit) -> bool {
     let read = || unit.host.sh("sed -n 's/^rchar: //p' /proc/$(pgrep -ox sfhad)/io").parse::<u64>().unwrap();
     let before = read();
-    unit.carry_out(Order::Start { import: Some([].into()), is_primary: Some(true) });
+    unit.carry_out(Order::Start { import: Some([].into()), is_primary: true });
     read() - before > 10 << 20
 }
 

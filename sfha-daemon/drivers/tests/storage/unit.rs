@@ -99,7 +99,7 @@ impl Unit {
     pub fn import(&self, script: &str) {
         self.host.sh("mkdir /srv/app");
         self.in_folder(script);
-        self.carry_out(Order::Start { import: Some([].into()), is_primary: Some(true) });
+        self.carry_out(Order::Start { import: Some([].into()), is_primary: true });
     }
 
     #[track_caller]

@@ -175,7 +175,7 @@ fn a_volume_of_the_last_release_opens_whole() {
     let [first, second] = Unit::pair();
     std::fs::write(first.host.path("/run/image.xz"), include_bytes!("written-by-0.4.0.img.xz")).unwrap();
     first.host.sh(&format!("mkdir -p {TOP}; xz -dc /run/image.xz >{TOP}.img"));
-    first.carry_out(Order::Start { import: None, is_primary: Some(true) });
+    first.carry_out(Order::Start { import: None, is_primary: true });
     assert_eq!(second.rebuild(false), Done);
     second.take_over_from(&first);
     assert_eq!([second.in_folder("cat file"), kept(&first, "file")], ["last", "undone"]);
@@ -321,7 +321,7 @@ fn an_added_folder_that_cannot_be_imported_stays_plain_until_the_next_start() {
     first.added.set(Some("/srv/fixed/new"));
     let restart = |generation| {
         first.stop();
-        first.carry_out(Order::Start { import: None, is_primary: Some(true) });
+        first.carry_out(Order::Start { import: None, is_primary: true });
         first.carry_out(Order::Lead { generation });
         first.order(Order::Confirm)
     };

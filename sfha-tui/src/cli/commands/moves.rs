@@ -13,7 +13,6 @@ use tokio::time::Instant;
 
 use super::{CHANGE_TIMEOUT, ask, call, end_or_explain, session, show, simulate, status};
 use crate::cli::Global;
-use crate::client::Connection;
 use crate::jobs::start::PROGRESS_DELAY;
 use crate::jobs::watch::{Look, Verdict};
 use crate::jobs::{MOVE_TIMEOUT, copies};

@@ -110,7 +110,7 @@ impl Heartbeat {
     }
 }
 
-/// Does nothing, on nodes with older versions too.
+/// Does nothing.
 fn heartbeat() -> GroupMessage {
     GroupMessage::Announce { names: BTreeSet::new(), note: None }
 }

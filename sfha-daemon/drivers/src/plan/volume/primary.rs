@@ -12,10 +12,9 @@ use super::retention::pins;
 use super::state::{Lineage, Live, Parents, Snapshot, State, Version};
 use super::stream::{Offer, Want};
 
-/// Whether this node may import its own folders into a volume that lacks them. `is_primary` is `None` if the daemon is
-/// too old to tell.
-pub fn may_add_folders(state: &State, is_primary: Option<bool>) -> bool {
-    state.newest().is_some() && is_primary.unwrap_or(state.live != Live::Unused)
+/// Whether this node may import its own folders into a volume that lacks them.
+pub fn may_add_folders(state: &State, is_primary: bool) -> bool {
+    state.newest().is_some() && is_primary
 }
 
 /// Fails if the copy must not report a position because it is `lacking` folders. A copy without a position is not

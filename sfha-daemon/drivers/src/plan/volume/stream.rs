@@ -30,7 +30,6 @@ pub struct Offer {
     pub parent: Option<Snapshot>,
     /// A rough upper bound for the bytes of a full copy.
     pub bytes: u64,
-    /// The size of the primary's volume; 0 if the primary runs an older version.
-    #[serde(default)]
+    /// The size of the primary's volume.
     pub size: u64,
 }

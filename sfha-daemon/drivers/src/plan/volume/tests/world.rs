@@ -197,7 +197,7 @@ impl World {
         primary::seal(disk)?;
         let is_first = is_primary && disk.recorded().newest().is_none();
         if !self.lacking(node).is_empty()
-            && (is_first || primary::may_add_folders(&disk.recorded(), Some(is_primary)))
+            && (is_first || primary::may_add_folders(&disk.recorded(), is_primary))
         {
             if disk.has(&Subvolume::Import, "/")? {
                 disk.apply(Step::Delete(&Subvolume::Import, Reason::Scratch))?;
