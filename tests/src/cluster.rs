@@ -202,7 +202,7 @@ impl Cluster {
     /// The version and hash of the state on every one of these nodes, if all are operational with this number
     /// of members and have the same.
     pub fn agreed(&self, nodes: &[usize]) -> Option<StateVersion> {
-        let mut common: Option<StateVersion> = None;
+        let (mut common, mut hashes) = (None::<StateVersion>, std::collections::BTreeMap::new());
         for node in nodes {
             let status = self.look(*node)?;
             let members = status.nodes.iter().filter(|node| node.online && node.daemon).count();
@@ -210,7 +210,11 @@ impl Cluster {
                 return None;
             }
             let state = status.state?;
-            if common.get_or_insert_with(|| state.clone()) != &state {
+            let first = common.get_or_insert_with(|| state.clone());
+            // The format is part of the hash, and two releases may write different ones.
+            if (first.epoch, first.version) != (state.epoch, state.version)
+                || *hashes.entry(status.version).or_insert_with(|| state.hash.clone()) != state.hash
+            {
                 return None;
             }
         }
