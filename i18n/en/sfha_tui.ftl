@@ -188,7 +188,7 @@ concern-missing-tie = { $kind ->
         [folder] { $name } uses { $shared }, which only follows { $other }.
        *[network] { $name } and { $other } share the Docker network { $shared }, and a move would separate them.
     } To keep them together: sfha service set { $name } --with { $with }
-concern-stopped = { $name } was stopped by an operator. To start it: sfha service start { $name }
+concern-stopped = { $name } was stopped by an operator. To start it: { $command }
 concern-versions = Nodes run different versions of sfha: { $nodes }.
 concern-offline = { $count ->
         [one] { $count } node offline: { $names }.
@@ -205,13 +205,13 @@ concern-disk-full = Disk full on { $names }.
 concern-only-node = If { $node } fails, no other node can run { $names }.
 concern-only-relay = If { $node } fails, { $names } lose their only relay.
 concern-needs-line = { $node } needs the Internet to reach { $other }. Allow WireGuard on their LAN.
-concern-narrow = Large packets from { $node } to { $other } are lost. Run: sfha mesh set-mtu { $mtu }
+concern-narrow = Large packets from { $node } to { $other } are lost. Run: { $command }
 concern-too-narrow = Packets over { $mtu } bytes from { $node } to { $other } are lost: repair the path.
 concern-disk-stalled = The disk of { $names } is not responding.
 concern-cut-off = This node serves nothing. The resources may be active on the others.
 concern-serves-by-lease = This node keeps its resources while a majority still answers it.
 concern-no-daemon = The sfhad daemon is not responding on { $names }.
-concern-only-server = { $node } is the only server, and a witness cannot take over. To add another: sfha mesh token
+concern-only-server = { $node } is the only server, and a witness cannot take over. To add another: { $command }
 concern-standby = In standby: { $names }.
 concern-device = Qdevice { $host } is not voting for { $nodes }: { $why }.
 advice-one-node = Only one node: if it fails, nothing takes over.

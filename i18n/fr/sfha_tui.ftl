@@ -190,7 +190,7 @@ concern-missing-tie = { $kind ->
         [folder] { $name } utilise { $shared }, qui ne suit que { $other }.
        *[network] { $name } et { $other } partagent le réseau Docker { $shared }, et une bascule les séparerait.
     } Pour les garder ensemble : sfha service set { $name } --with { $with }
-concern-stopped = { $name } a été arrêté par un opérateur. Pour le démarrer : sfha service start { $name }
+concern-stopped = { $name } a été arrêté par un opérateur. Pour le démarrer : { $command }
 concern-versions = Versions de sfha différentes : { $nodes }.
 concern-offline = { $count ->
         [one] { $count } nœud hors ligne : { $names }.
@@ -207,13 +207,13 @@ concern-disk-full = Disque plein sur { $names }.
 concern-only-node = Si { $node } tombe en panne, aucun autre nœud ne peut reprendre { $names }.
 concern-only-relay = Si { $node } tombe en panne, { $names } perdent leur seul relais.
 concern-needs-line = { $node } dépend d’Internet pour joindre { $other }. Autorisez WireGuard sur leur LAN.
-concern-narrow = Gros paquets perdus de { $node } à { $other }. Lancez : sfha mesh set-mtu { $mtu }
+concern-narrow = Gros paquets perdus de { $node } à { $other }. Lancez : { $command }
 concern-too-narrow = Paquets de plus de { $mtu } octets perdus de { $node } à { $other } : réparez le chemin.
 concern-disk-stalled = Le disque de { $names } ne répond plus.
 concern-cut-off = Ce nœud ne sert rien. Les ressources sont peut-être actives sur les autres.
 concern-serves-by-lease = Ce nœud garde ses ressources tant qu’une majorité lui répond encore.
 concern-no-daemon = Le démon sfhad ne répond pas sur { $names }.
-concern-only-server = { $node } est le seul serveur, et un témoin ne peut pas prendre le relais. Pour en ajouter un : sfha mesh token
+concern-only-server = { $node } est le seul serveur, et un témoin ne peut pas prendre le relais. Pour en ajouter un : { $command }
 concern-standby = En veille : { $names }.
 concern-device = Le qdevice { $host } ne vote pas pour { $nodes } : { $why }.
 advice-one-node = Un seul nœud : s’il tombe en panne, aucun autre ne prend le relais.

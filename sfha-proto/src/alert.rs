@@ -119,6 +119,19 @@ pub enum Trouble {
     Fencing,
 }
 
+impl Trouble {
+    /// The VIP or the service that the trouble is about.
+    #[must_use]
+    pub fn resource(&self) -> Option<&str> {
+        match self {
+            Self::Resource(name) | Self::Copy(name) | Self::Space(name) | Self::Unprotected(name) => {
+                Some(name)
+            }
+            _ => None,
+        }
+    }
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Occasion {

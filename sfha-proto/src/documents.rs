@@ -9,8 +9,11 @@ use serde_json::{Map, Value};
 use crate::config::Finding;
 use crate::doctor::{Level, Symptom};
 use crate::fencing::{FencingPhase, FencingPlan, FencingProof, FencingTest};
+use crate::findings::{ListedFinding, listed};
 use crate::mesh::TokenListed;
-use crate::status::{ConstraintStatus, HealthStatus, NodeStatus, QuorumDevice, ServiceStatus, VipStatus};
+use crate::status::{
+    ClusterStatus, ConstraintStatus, HealthStatus, NodeStatus, QuorumDevice, ServiceStatus, VipStatus,
+};
 
 /// A document as it is printed: with its keys in alphabetical order, at all levels.
 pub fn sorted(document: impl Serialize) -> Value {
@@ -35,6 +38,23 @@ pub struct Versioned<T> {
     pub schema: u32,
     #[serde(flatten)]
     pub content: T,
+}
+
+/// The cluster as seen by one node.
+#[derive(Debug, Serialize, JsonSchema)]
+pub struct Status<'a> {
+    #[serde(flatten)]
+    pub status: &'a ClusterStatus,
+    /// What is wrong, or worth knowing. "All OK" means that all findings have the severity `info`.
+    #[schemars(extend("since" = "0.6.0"))]
+    pub findings: Vec<ListedFinding>,
+}
+
+impl<'a> Status<'a> {
+    #[must_use]
+    pub fn of(status: &'a ClusterStatus) -> Self {
+        Self { status, findings: listed(status) }
+    }
 }
 
 #[derive(Debug, Serialize, JsonSchema)]

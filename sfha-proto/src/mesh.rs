@@ -5,6 +5,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::code::codes;
 
+/// The smallest MTU of a mesh, in bytes. IPv6 needs that much (RFC 8200 § 5).
+pub const MIN_MTU: u32 = 1280;
+
 /// The mesh as seen by one node.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct MeshStatus {

@@ -135,6 +135,12 @@ impl Obstacle {
             Self::Offline | Self::NoDaemon | Self::Standby | Self::Excluded | Self::Witness | Self::Async
         )
     }
+
+    /// Whether containers wait because of this obstacle.
+    #[must_use]
+    pub fn is_of_data(&self) -> bool {
+        matches!(self, Self::NoData | Self::VolumeElsewhere)
+    }
 }
 
 impl NotReady {
@@ -146,7 +152,7 @@ impl NotReady {
 }
 
 /// The readiness of a VIP or a service.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Readiness<'a> {
     pub name: &'a str,
     pub holder: Option<&'a str>,
@@ -159,6 +165,12 @@ impl Readiness<'_> {
     #[must_use]
     pub fn is_known(&self) -> bool {
         !self.ready_on.is_empty() || !self.not_ready.is_empty()
+    }
+
+    /// Whether the obstacle is something to repair. On the holder, only absent data hinders the resource.
+    #[must_use]
+    pub fn is_hindered_by(&self, found: &NotReady) -> bool {
+        !found.reason.is_expected() && (self.holder != Some(&found.node) || found.reason.is_of_data())
     }
 
     /// Whether the node holds the resource or could take it over. A replica that is late with its replay counts,

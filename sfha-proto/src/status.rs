@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::carrier::{CarrierReport, CarrierState, Via};
+use crate::carrier::{CarrierError, CarrierErrorKind, CarrierReport, CarrierState, Via};
 use crate::config::FileState;
 use crate::fencing::FencingSummary;
 use crate::mesh::{LinkStatus, MeshStatus};
@@ -113,6 +113,12 @@ pub enum MissingVote {
 }
 
 impl ClusterStatus {
+    /// Whether this node has no quorum. The other nodes may then be up and serve, without its knowledge.
+    #[must_use]
+    pub fn is_cut_off(&self) -> bool {
+        matches!(self.phase, Phase::Inquorate | Phase::Disconnected)
+    }
+
     /// Why the cluster lacks a quorum device; `None` if it has one or needs none. With fencing, one of two nodes powers
     /// the other off.
     #[must_use]
@@ -314,6 +320,18 @@ impl VipStatus {
     #[must_use]
     pub fn holder_report(&self) -> Option<&CarrierReport> {
         self.carrier.get(self.holder.as_ref().or(self.target.as_ref())?)
+    }
+
+    /// What the holder lacks to serve the VIP.
+    #[must_use]
+    pub fn holder_lack(&self) -> Option<&Lacking> {
+        self.lacking.iter().find(|it| Some(&it.node) == self.holder.as_ref())
+    }
+
+    /// The nodes that cannot use the provider, each with its error. A lock at the provider passes by itself.
+    pub fn provider_errors(&self) -> impl Iterator<Item = (&str, &CarrierError)> {
+        let errors = self.carrier.iter().filter_map(|(node, it)| Some((node.as_str(), it.error.as_ref()?)));
+        errors.filter(|(_, it)| it.kind != CarrierErrorKind::Locked)
     }
 }
 

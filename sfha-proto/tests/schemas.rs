@@ -21,7 +21,6 @@ use sfha_proto::inspect::ServiceLog;
 use sfha_proto::mesh::{Joined, MeshStatus, TokenMade};
 use sfha_proto::message::{FailoverDone, RotateDone, VipsAnnounced};
 use sfha_proto::simulate::Simulation;
-use sfha_proto::status::ClusterStatus;
 
 #[derive(JsonSchema)]
 #[schemars(untagged)]
@@ -88,7 +87,7 @@ fn schemas() -> BTreeMap<&'static str, String> {
         ("restore", schema::<Versioned<Restore<'_>>>("sfha restore FILE --json")),
         ("service-list", schema::<Versioned<Services<'_>>>("sfha service list --json")),
         ("simulate", schema::<Simulation>("sfha simulate EVENT... --json")),
-        ("status", schema::<ClusterStatus>("sfha status --json")),
+        ("status", schema::<Status<'_>>("sfha status --json")),
         (
             "stonith-fence",
             schema::<Either<FencingPlan, Fenced<'_>>>(

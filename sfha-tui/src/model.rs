@@ -1,6 +1,6 @@
 //! What the command line and the dashboard both know and prepare.
 
-pub mod assess;
+pub mod concerns;
 pub mod fencing_setup;
 pub mod groups;
 pub mod host;

@@ -14,6 +14,7 @@ use crate::storage::paths::Paths;
 
 pub(super) mod ask;
 mod clocks;
+mod cluster;
 mod facts;
 mod fencing;
 mod firewall;
@@ -23,7 +24,6 @@ mod nat;
 mod network;
 mod packets;
 mod programs;
-mod readiness;
 mod services;
 mod volumes;
 

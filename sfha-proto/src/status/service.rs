@@ -215,6 +215,28 @@ impl ServiceStatus {
             && !(self.folders.is_empty() && self.waits_for.as_ref().is_some_and(is_ahead))
     }
 
+    /// Whether the service cannot start because no copy is fit to become the primary.
+    #[must_use]
+    pub fn waits_for_copy(&self) -> bool {
+        use WaitCause::{BelowFloor, CopyAhead, CurrentCopy, IntactDisks};
+        self.waits_for
+            .as_ref()
+            .is_some_and(|it| matches!(it.code, CurrentCopy | IntactDisks | BelowFloor | CopyAhead))
+    }
+
+    /// A node on which the service has failed, with the reason, as long as that failure matters.
+    #[must_use]
+    pub fn exit_reason(&self) -> Option<(&String, &String)> {
+        let is_barred =
+            |node: &str| self.not_ready.iter().any(|it| it.node == node && !it.reason.is_expected());
+        self.exit_reasons.iter().find(|(node, _)| self.problem.is_some() || is_barred(node))
+    }
+
+    /// The nodes on which the standby unit has a problem.
+    pub fn standby_unit_problems(&self) -> impl Iterator<Item = (&str, &ResourceProblem)> {
+        self.standby.iter().filter_map(|(node, it)| Some((node.as_str(), it.problem.as_ref()?)))
+    }
+
     #[must_use]
     pub fn is_in_sync(&self, node: &str) -> bool {
         self.in_sync.iter().flatten().any(|other| other == node)

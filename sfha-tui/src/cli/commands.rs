@@ -248,7 +248,11 @@ async fn run_task(global: &Global, task: Option<Task>) -> Result<(), Problem> {
 }
 
 async fn print_status(global: &Global) -> Result<(), Problem> {
-    show(global, &status(global).await?, show::status)
+    show_status(global, &status(global).await?)
+}
+
+fn show_status(global: &Global, status: &ClusterStatus) -> Result<(), Problem> {
+    show(global, &documents::Status::of(status), |_, paint| show::status(status, paint))
 }
 
 /// Exits with the status that monitoring expects, which differs from that of other commands.
@@ -259,7 +263,7 @@ async fn check(global: &Global) -> Result<(), Problem> {
         Err(problem) => check::failed(problem),
     };
     match found {
-        Ok(status) if global.json => show(global, &status, |_, _| String::new())?,
+        Ok(status) if global.json => show_status(global, &status)?,
         Err(problem) if global.json => paint::out(&format!("{}\n", problem.json())),
         _ => paint::out(&line),
     }

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 use sfha_proto::alert::{Notice, Occasion, Trouble};
+use sfha_proto::findings::Subject;
 use sfha_proto::history::{EventKind, HistoryEvent};
+use sfha_proto::prospect::{self, Prospect};
 
-use super::assess::{self, About};
-use super::repeats;
-use crate::text::words::urgency::{self, Prospect};
+use super::{concerns, repeats};
 use crate::text::words::{self, Tone};
 use crate::text::{format, happened, t};
 
@@ -56,11 +56,14 @@ pub fn write(notice: &Notice) -> String {
 fn verdict(notice: &Notice) -> String {
     let status = &notice.status;
     let is_intended = |name: &str| {
-        status.services.iter().any(|it| it.name == name && urgency::service(it, status) == Prospect::Intended)
+        status
+            .services
+            .iter()
+            .any(|it| it.name == name && prospect::service(it, status) == Prospect::Intended)
     };
     let down = status.readiness().filter(|it| status.works_on(it.name).is_none() && !is_intended(it.name));
     match Vec::from_iter(down.map(|it| it.name.to_owned())) {
-        _ if words::is_cut_off(status) => t!("alert-cut-off", node = status.node.as_str()),
+        _ if status.is_cut_off() => t!("alert-cut-off", node = status.node.as_str()),
         names if names.is_empty() => t!("alert-all-up"),
         names => t!("alert-down", names = words::some_of(names, MAX_NAMES)),
     }
@@ -170,13 +173,13 @@ fn remedies(notice: &Notice) -> Vec<String> {
 
 /// The first lines of the present status. The mesh is left out, because the daemon's notice lacks its state.
 fn present(notice: &Notice) -> Vec<String> {
-    let mut concerns = assess::concerns(&notice.status);
-    concerns.retain(|it| it.about != About::Mesh);
+    let mut concerns = concerns::concerns(&notice.status);
+    concerns.retain(|it| it.subject != Subject::Mesh);
     let node = notice.status.node.as_str();
     let first =
         if concerns.is_empty() { t!("alert-now-well", node = node) } else { t!("alert-now", node = node) };
     [first]
         .into_iter()
-        .chain(assess::in_short(&concerns).into_iter().map(|(_, text)| format!("- {text}")))
+        .chain(concerns::in_short(&concerns).into_iter().map(|(_, text)| format!("- {text}")))
         .collect()
 }

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use sfha_proto::inspect::ServiceLog;
 use sfha_proto::mesh::{Backend, EndpointProblem, LinkStatus, PeerState, PeerStatus, Rotating, TokenState};
 use sfha_proto::message::{FailoverDone, RotateStep, Step};
+use sfha_proto::prospect::{self, Prospect};
 use sfha_proto::simulate::{Change, Unserved};
 use sfha_proto::status::{
     CheckKind, ClusterStatus, ConstraintStatus, HealthStatus, Lacking, Load, NodeStatus, Phase,
@@ -20,6 +21,7 @@ pub mod changes;
 pub mod conversion;
 pub mod copies;
 pub mod drill;
+pub mod findings;
 pub mod latency;
 pub mod operations;
 mod problems;
@@ -29,7 +31,6 @@ pub mod remains;
 pub mod safety;
 pub mod server;
 pub mod start;
-pub mod urgency;
 pub mod waiting;
 
 pub use problems::{check_error, device_problem, lack, problem};
@@ -45,6 +46,12 @@ pub enum Tone {
     Warn,
     /// An operator has to act.
     Bad,
+}
+
+impl From<Prospect> for Tone {
+    fn from(prospect: Prospect) -> Self {
+        if prospect.is_urgent() { Self::Bad } else { Self::Warn }
+    }
 }
 
 /// A line of a plan, of progress or of an outcome.
@@ -64,14 +71,9 @@ pub fn mark(tone: Tone, utf8: bool) -> &'static str {
     }
 }
 
-/// Whether this node has no quorum. The other nodes may then be up and serve, without its knowledge.
-pub fn is_cut_off(status: &ClusterStatus) -> bool {
-    matches!(status.phase, Phase::Inquorate | Phase::Disconnected)
-}
-
 pub fn node(node: &NodeStatus, status: &ClusterStatus) -> (Tone, String) {
     match node {
-        NodeStatus { online: false, .. } if is_cut_off(status) => (Tone::Bad, t!("node-unknown")),
+        NodeStatus { online: false, .. } if status.is_cut_off() => (Tone::Bad, t!("node-unknown")),
         NodeStatus { online: false, .. } => (Tone::Bad, t!("node-offline")),
         NodeStatus { daemon: false, .. } => (Tone::Bad, t!("node-no-daemon")),
         NodeStatus { standby: true, .. } => (Tone::Warn, t!("node-standby")),
@@ -127,21 +129,21 @@ pub fn roles(node: &NodeStatus, status: &ClusterStatus) -> String {
 }
 
 pub fn vip(vip: &VipStatus, status: &ClusterStatus) -> (Tone, String) {
-    let tone = || urgency::vip(vip, status).tone();
-    match vip.state {
-        VipState::Stopped if is_cut_off(status) => (Tone::Bad, t!("vip-unknown")),
-        VipState::Active => match carrier::state(vip) {
-            None | Some((Tone::Good, _)) => (Tone::Good, t!("vip-active")),
-            Some((tone, _)) => (tone, t!("vip-unconfirmed")),
-        },
-        VipState::Acquiring => (tone(), t!("vip-acquiring")),
-        VipState::Releasing => (Tone::Warn, t!("vip-releasing")),
-        VipState::Waiting => (tone(), t!("vip-waiting")),
-        VipState::Stopped => (tone(), t!("vip-stopped")),
-        VipState::Failed => (Tone::Bad, t!("vip-failed")),
-        VipState::Conflict => (Tone::Bad, t!("vip-conflict")),
-        VipState::Unknown => (Tone::Warn, t!("vip-unknown")),
-    }
+    let state = match vip.state {
+        VipState::Active if let Some(route) = prospect::route(vip) => {
+            return (route.into(), t!("vip-unconfirmed"));
+        }
+        VipState::Active => return (Tone::Good, t!("vip-active")),
+        VipState::Stopped if status.is_cut_off() => t!("vip-unknown"),
+        VipState::Acquiring => t!("vip-acquiring"),
+        VipState::Releasing => t!("vip-releasing"),
+        VipState::Waiting => t!("vip-waiting"),
+        VipState::Stopped => t!("vip-stopped"),
+        VipState::Failed => t!("vip-failed"),
+        VipState::Conflict => t!("vip-conflict"),
+        VipState::Unknown => t!("vip-unknown"),
+    };
+    (prospect::vip(vip, status).into(), state)
 }
 
 /// The node that holds a VIP, or that takes it over.
@@ -174,13 +176,10 @@ pub fn service_problem(service: &ServiceStatus) -> Option<String> {
     let elsewhere = (!service.elsewhere.is_empty())
         .then(|| t!("service-elsewhere", names = service.elsewhere.join(", ")));
     let own = service.problem.as_ref().map(problem);
-    let is_barred =
-        |node: &str| service.not_ready.iter().any(|it| it.node == node && !it.reason.is_expected());
     let containers = service.container_problems.iter().map(|(name, problem)| {
         t!("service-container", name = visible(name), problem = visible(problem.as_str()))
     });
-    let said = service.exit_reasons.iter().find(|(node, _)| own.is_some() || is_barred(node));
-    let said = said.map(|(node, reason)| {
+    let said = service.exit_reason().map(|(node, reason)| {
         t!(
             "service-exit-reason",
             node = node.as_str(),
@@ -204,16 +203,18 @@ pub fn standby_units(service: &ServiceStatus) -> Vec<(Tone, String)> {
     let active = service.standby.iter().filter(|(_, standby)| standby.state == StandbyUnitState::Active);
     let nodes = active.map(|(node, _)| node.as_str()).collect::<Vec<_>>().join(", ");
     let runs = (!nodes.is_empty()).then(|| (Tone::Good, t!("standby-unit-runs", unit = unit, nodes = nodes)));
-    let failed = service.standby.iter().filter_map(|(node, standby)| {
-        let why = problem(standby.problem.as_ref()?);
-        let name = service.name.as_str();
-        let text = t!("standby-unit-failed", name = name, unit = unit, node = node.as_str(), why = why);
-        Some((Tone::Warn, text))
-    });
+    let failed = service
+        .standby_unit_problems()
+        .map(|(node, it)| (Tone::Warn, standby_unit_failed(service, node, it)));
     let (name, nodes) = (service.name.as_str(), service.behind.join(", "));
     let behind =
         (!nodes.is_empty()).then(|| (Tone::Plain, t!("standby-unit-behind", name = name, nodes = nodes)));
     runs.into_iter().chain(failed).chain(behind).collect()
+}
+
+fn standby_unit_failed(service: &ServiceStatus, node: &str, why: &ResourceProblem) -> String {
+    let (name, unit) = (service.name.as_str(), service.standby_unit.as_deref().unwrap_or_default());
+    t!("standby-unit-failed", name = name, unit = unit, node = node, why = problem(why))
 }
 
 /// What an operator can do for a service that has failed.
@@ -275,9 +276,9 @@ pub fn peer(state: PeerState) -> (Tone, String) {
 }
 
 pub fn service(service: &ServiceStatus, status: &ClusterStatus) -> (Tone, String) {
-    let tone = || urgency::service(service, status).tone();
+    let tone = || prospect::service(service, status).into();
     match service.state {
-        ServiceState::Stopped if is_cut_off(status) => (Tone::Bad, t!("service-unknown")),
+        ServiceState::Stopped if status.is_cut_off() => (Tone::Bad, t!("service-unknown")),
         ServiceState::Stopped if service.stopped => (Tone::Warn, t!("service-stopped-by-operator")),
         ServiceState::Active if service.problem == Some(ResourceProblem::WritesWait) => {
             (Tone::Bad, t!("service-active"))
@@ -291,10 +292,10 @@ pub fn service(service: &ServiceStatus, status: &ClusterStatus) -> (Tone, String
         }
         ServiceState::Active => (Tone::Good, t!("service-active")),
         ServiceState::Starting => (tone(), t!("service-starting")),
-        ServiceState::Stopping => (Tone::Warn, t!("service-stopping")),
+        ServiceState::Stopping => (tone(), t!("service-stopping")),
         ServiceState::Stopped => (tone(), t!("service-stopped")),
         ServiceState::Failed => (tone(), t!("service-failed")),
-        ServiceState::Unknown | ServiceState::Other(_) => (Tone::Warn, t!("service-unknown")),
+        ServiceState::Unknown | ServiceState::Other(_) => (tone(), t!("service-unknown")),
     }
 }
 
@@ -311,7 +312,7 @@ pub fn service_phrase(service: &ServiceStatus, status: &ClusterStatus) -> String
     match service.state {
         ServiceState::Starting => t!("service-being-started"),
         ServiceState::Stopping => t!("service-being-stopped"),
-        ServiceState::Failed if urgency::service(service, status) == urgency::Prospect::Coming => {
+        ServiceState::Failed if prospect::service(service, status) == Prospect::Coming => {
             t!("service-being-retried")
         }
         _ => self::service(service, status).1,
@@ -330,14 +331,14 @@ pub fn service_health(service: &ServiceStatus, status: &ClusterStatus) -> (Tone,
     match (service.healthy, service.state == ServiceState::Active) {
         (None, _) if !is_checked() => (Tone::Plain, t!("health-unchecked")),
         (None, false) => (Tone::Plain, t!("health-idle")),
-        (Some(false), false) => (urgency::service(service, status).tone(), t!("health-bad")),
+        (Some(false), false) => (prospect::service(service, status).into(), t!("health-bad")),
         (healthy, _) => health(healthy),
     }
 }
 
 pub fn check(check: &HealthStatus, status: &ClusterStatus) -> (Tone, String) {
     match check.healthy {
-        Some(false) => (urgency::failed_check(check, status), t!("health-bad")),
+        Some(false) => (prospect::failed_check(check, status).into(), t!("health-bad")),
         None if check.service.is_some() && check.nodes.is_empty() => (Tone::Plain, t!("health-idle")),
         healthy => health(healthy),
     }

@@ -66,13 +66,8 @@ impl Tracker {
                 );
                 self.present.retain(|it, _| found.contains_key(it));
                 // Maintenance or an operation hides a trouble, but does not end it.
-                let is_hidden = |trouble: &Trouble| match trouble {
-                    Trouble::Resource(name)
-                    | Trouble::Copy(name)
-                    | Trouble::Space(name)
-                    | Trouble::Unprotected(name) => troubles::is_worked_on(status, name),
-                    _ => false,
-                };
+                let is_hidden =
+                    |it: &Trouble| it.resource().is_some_and(|name| troubles::is_worked_on(status, name));
                 let gone = book.open_troubles().filter(|it| !found.contains_key(it) && !is_hidden(it));
                 self.gone = gone.map(|it| (it.clone(), self.gone.get(it).copied().unwrap_or(now))).collect();
             }

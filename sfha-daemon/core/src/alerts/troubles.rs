@@ -1,13 +1,14 @@
-//! What counts as trouble, and for how long it has to last. Planned work is no trouble.
+//! Which findings count as trouble, and for how long they have to last. Planned work is no trouble.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use sfha_proto::alert::Trouble;
+use sfha_proto::findings::{Fault, findings};
 use sfha_proto::history::{EventKind, HistoryEvent};
-use sfha_proto::operation::{OperationKind, OperationProblem};
-use sfha_proto::readiness::Obstacle;
-use sfha_proto::replication::CopyWarningCode;
+use sfha_proto::operation::OperationKind;
+use sfha_proto::readiness::{NotReady, Obstacle, Readiness};
+use sfha_proto::replication::{CopyStatus, CopyWarningCode};
 use sfha_proto::status::{ClusterStatus, ContainerProblem, Phase, ServiceState, ServiceStatus};
 
 use crate::agreement::placement::Constraints;
@@ -34,32 +35,94 @@ pub(super) type Troubles = BTreeMap<Trouble, Duration>;
 /// Returns the present troubles, each with the time that it has to last before it is reported. `met` names the nodes
 /// whose daemons this node has seen since it gained quorum.
 pub(super) fn find(state: &ClusterState, status: &ClusterStatus, met: &BTreeSet<String>) -> Troubles {
-    let is_planned =
-        |name: &str| status.maintenance || status.nodes.iter().any(|it| it.name == name && it.standby);
     if status.phase != Phase::Operational {
-        return [(Trouble::Quorum, if is_planned(&status.node) { OVERDUE } else { PASSING })].into();
+        return [(Trouble::Quorum, if is_planned(status, &status.node) { OVERDUE } else { PASSING })].into();
     }
-    let mut found = Troubles::new();
-    for node in &status.nodes {
-        let time = match () {
-            () if is_planned(&node.name) => OVERDUE,
-            () if node.online || !met.contains(&node.name) => PASSING,
-            () => LOST,
-        };
-        found.extend((!node.online || !node.daemon).then(|| (Trouble::Node(node.name.clone()), time)));
-        found.extend(node.disk.is_some().then(|| (Trouble::Disk(node.name.clone()), PASSING)));
+    let order = Constraints::of(state);
+    let is_left_alone = |name: &str| {
+        let has_holder = status.readiness().any(|it| it.name == name && it.holder.is_some());
+        is_worked_on(status, name) || (!has_holder && order.is_stopped_on_purpose(state, name))
+    };
+    let troubles = findings(status).into_iter().filter_map(|it| trouble(&it.fault, status, met));
+    troubles.filter(|(it, _)| !it.resource().is_some_and(is_left_alone)).collect()
+}
+
+/// The trouble that a fault is while this node is operational; `None` if the fault sends no alert.
+fn trouble(fault: &Fault<'_>, status: &ClusterStatus, met: &BTreeSet<String>) -> Option<(Trouble, Duration)> {
+    use CopyWarningCode::{ArchiveFails, Differs, LowSpace, VolumeFails, VolumeFilling};
+    match *fault {
+        Fault::Offline(node) | Fault::NoDaemon(node) => {
+            let time = if node.online || !met.contains(&node.name) { PASSING } else { LOST };
+            Some((
+                Trouble::Node(node.name.clone()),
+                if is_planned(status, &node.name) { OVERDUE } else { time },
+            ))
+        }
+        Fault::DiskFull(node) | Fault::DiskFailed(node) | Fault::DiskStalled(node) => {
+            Some((Trouble::Disk(node.name.clone()), PASSING))
+        }
+        Fault::OperationFailed(it) => {
+            it.id.filter(|_| it.kind == OperationKind::Drill).map(|id| (Trouble::Drill(id), Duration::ZERO))
+        }
+        Fault::DeviceSilent(..) => Some((Trouble::Device, LASTING)),
+        Fault::FencingTestFails => Some((Trouble::Fencing, LASTING)),
+        Fault::VipDown(vip, _)
+        | Fault::VipConflict(vip, _)
+        | Fault::VipDegraded(vip, _)
+        | Fault::NotRouted(vip) => outage(status, &vip.name),
+        Fault::ServiceDown(service, _)
+        | Fault::WritesWait(service)
+        | Fault::ContainersDown(service)
+        | Fault::ServiceProblem(service)
+        | Fault::StopFailed(service) => outage(status, &service.name),
+        Fault::CheckFails(check) | Fault::CheckPending(check) if let Some(name) = &check.service => {
+            outage(status, name)
+        }
+        Fault::CheckFails(check) | Fault::CheckPending(check) => {
+            let fails =
+                check.nodes.iter().any(|(node, passes)| *passes == Some(false) && !is_planned(status, node));
+            fails.then(|| (Trouble::Check(check.name.clone()), PASSING))
+        }
+        Fault::CopyUnfit(service, copy) => {
+            late_copy(status, service, copy).filter(|_| !service.keeps_up(copy))
+        }
+        Fault::CopyWarns(service, copy, warning) => match warning.code {
+            LowSpace | VolumeFilling => {
+                is_in_service(status, copy).then(|| (Trouble::Space(service.name.clone()), PASSING))
+            }
+            ArchiveFails | Differs | VolumeFails => late_copy(status, service, copy),
+            _ => None,
+        },
+        Fault::MissingTie(service, _) => Some((Trouble::Unprotected(service.name.clone()), LASTING)),
+        Fault::NotReady(resource, obstacle) => leaves_alone(status, resource, obstacle)
+            .then(|| (Trouble::Unprotected(resource.name.to_owned()), LASTING)),
+        // These come with a loss of quorum, of a node or of a resource, which is reported instead.
+        Fault::Outdated | Fault::Cloned(_) | Fault::SteppedOut(_) | Fault::LeftRing | Fault::NoQuorum => None,
+        Fault::NotOperational | Fault::CutOff | Fault::ServesByLease | Fault::Unseen | Fault::NoLeader => {
+            None
+        }
+        Fault::WatchdogExpires(_) | Fault::FencingFailed(_) | Fault::FencingStorm | Fault::FencingPending => {
+            None
+        }
+        Fault::AloneInConflict | Fault::PeersSilent | Fault::SinglePoint(_) | Fault::LastNode => None,
+        Fault::ProviderFails(_) | Fault::StandbyUnitFailed(..) => None,
+        // An operator has asked for these.
+        Fault::RotatingSecrets(_) | Fault::Maintenance | Fault::Maintained | Fault::OperationRuns(_) => None,
+        Fault::MixedVersions | Fault::Standby | Fault::FencingDryRun | Fault::ServiceStopped(_) => None,
+        // These can wait until an operator reads the status.
+        Fault::AlertsFail(_) | Fault::ConfigInvalid | Fault::LinkDown(_) | Fault::NeedsLine(..) => None,
+        Fault::NarrowPath(..) | Fault::OnlyServer | Fault::OneNode | Fault::TwoVotes | Fault::EvenVotes => {
+            None
+        }
+        Fault::FencingGap(_) | Fault::CriticalSite(_) | Fault::NodesTooFar(_) | Fault::DeviceTooFar(..) => {
+            None
+        }
     }
-    let drills = status.operations.iter().filter(|it| it.kind == OperationKind::Drill);
-    let failed = drills.filter(|it| it.problem.as_ref().is_some_and(|it| *it != OperationProblem::Cancelled));
-    found.extend(failed.filter_map(|it| Some((Trouble::Drill(it.id?), Duration::ZERO))));
-    found.extend(status.quorum.device.iter().flat_map(|it| &it.problem).map(|_| (Trouble::Device, LASTING)));
-    found.extend(status.fencing.alerts.first().map(|_| (Trouble::Fencing, LASTING)));
-    for check in status.health.iter().filter(|it| it.service.is_none()) {
-        let fails = check.nodes.iter().any(|(node, passes)| *passes == Some(false) && !is_planned(node));
-        found.extend(fails.then(|| (Trouble::Check(check.name.clone()), PASSING)));
-    }
-    add_resources(state, status, &mut found);
-    found
+}
+
+/// Whether an operator has prepared the cluster for the absence of that node.
+fn is_planned(status: &ClusterStatus, node: &str) -> bool {
+    status.maintenance || status.nodes.iter().any(|it| it.name == node && it.standby)
 }
 
 /// Whether an operator or an operation is at work on a resource.
@@ -70,34 +133,20 @@ pub(super) fn is_worked_on(status: &ClusterStatus, name: &str) -> bool {
             .any(|it| it.name == name || it.trials.iter().flat_map(|it| &it.resources).any(|it| it == name))
 }
 
-fn add_resources(state: &ClusterState, status: &ClusterStatus, found: &mut Troubles) {
-    let order = Constraints::of(state);
-    for it in status.readiness().filter(|it| !is_worked_on(status, it.name)) {
-        let service = status.services.iter().find(|service| service.name == it.name);
-        if it.holder.is_none() && order.is_stopped_on_purpose(state, it.name) {
-            continue;
-        }
-        if status.works_on(it.name).is_none() {
-            found.insert(Trouble::Resource(it.name.to_owned()), service.map_or(PASSING, patience));
-        }
-        // A missing node and a copy that is behind are reported as separate troubles, so they do not count here.
-        let mut others = it
-            .not_ready
-            .iter()
-            .filter(|node| it.holder != Some(&node.node) && status.works_on(it.name).is_some());
-        let has_obstacle = others.any(|it| {
-            !it.reason.is_expected()
-                && !matches!(
-                    it.reason,
-                    Obstacle::NotInSync | Obstacle::TooFewNodes | Obstacle::Disk | Obstacle::Failed
-                )
-        });
-        let is_alone = it.ready_on.iter().all(|node| it.holder == Some(node));
-        if (has_obstacle && is_alone) || service.is_some_and(|it| it.missing_tie.is_some()) {
-            found.insert(Trouble::Unprotected(it.name.to_owned()), LASTING);
-        }
-        service.into_iter().for_each(|it| add_copies(status, it, found));
-    }
+fn outage(status: &ClusterStatus, name: &str) -> Option<(Trouble, Duration)> {
+    let service = status.services.iter().find(|it| it.name == name);
+    status
+        .works_on(name)
+        .is_none()
+        .then(|| (Trouble::Resource(name.to_owned()), service.map_or(PASSING, patience)))
+}
+
+/// Whether a resource works, but has no other node because of that obstacle.
+fn leaves_alone(status: &ClusterStatus, resource: Readiness<'_>, found: &NotReady) -> bool {
+    // A missing node, a failure and a copy that is behind are reported as separate troubles.
+    !matches!(found.reason, Obstacle::NotInSync | Obstacle::TooFewNodes | Obstacle::Disk | Obstacle::Failed)
+        && status.works_on(resource.name).is_some_and(|holder| *holder != found.node)
+        && resource.ready_on.iter().all(|node| resource.holder == Some(node))
 }
 
 fn patience(service: &ServiceStatus) -> Duration {
@@ -117,23 +166,19 @@ fn patience(service: &ServiceStatus) -> Duration {
     }
 }
 
-fn add_copies(status: &ClusterStatus, service: &ServiceStatus, found: &mut Troubles) {
-    use CopyWarningCode::{ArchiveFails, Differs, LowSpace, VolumeFails, VolumeFilling};
-    for copy in service
-        .copies
-        .iter()
-        .filter(|copy| status.nodes.iter().any(|it| it.name == copy.node && it.is_in_service()))
-    {
-        let has = |codes: &[CopyWarningCode]| copy.warnings.iter().any(|it| codes.contains(&it.code));
-        found
-            .extend(has(&[LowSpace, VolumeFilling]).then(|| (Trouble::Space(service.name.clone()), PASSING)));
-        if service.holder.is_some() && (!service.keeps_up(copy) || has(&[ArchiveFails, Differs, VolumeFails]))
-        {
-            // The first copy of many files takes a long time, so it gets a day.
-            let is_first = status.operations.iter().any(|it| it.name == service.name && !it.has_ended());
-            found.insert(Trouble::Copy(service.name.clone()), if is_first { 24 * OVERDUE } else { LASTING });
-        }
-    }
+fn is_in_service(status: &ClusterStatus, copy: &CopyStatus) -> bool {
+    status.nodes.iter().any(|it| it.name == copy.node && it.is_in_service())
+}
+
+fn late_copy(
+    status: &ClusterStatus,
+    service: &ServiceStatus,
+    copy: &CopyStatus,
+) -> Option<(Trouble, Duration)> {
+    // The first copy of many files takes a long time, so it gets a day.
+    let is_first = status.operations.iter().any(|it| it.name == service.name && !it.has_ended());
+    (service.holder.is_some() && is_in_service(status, copy))
+        .then(|| (Trouble::Copy(service.name.clone()), if is_first { 24 * OVERDUE } else { LASTING }))
 }
 
 /// Returns the trouble that made a resource change its holder in `event`. Such a failure is an incident, however short

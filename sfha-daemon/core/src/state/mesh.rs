@@ -10,8 +10,8 @@ use crate::state::mesh_vips::{Holders, addresses_of};
 use crate::state::rotation::{self, keys_of};
 use crate::state::{ClusterState, Node};
 
-/// MTUs that a mesh may have, in bytes. IPv6 needs 1280 (RFC 8200 § 5); links have 9000 at most.
-pub const MTU: std::ops::RangeInclusive<u32> = 1280..=9000;
+/// MTUs that a mesh may have, in bytes. Links have 9000 at most.
+pub const MTU: std::ops::RangeInclusive<u32> = sfha_proto::mesh::MIN_MTU..=9000;
 
 /// WireGuard's persistent keepalive in seconds, short enough to keep NAT mappings open (wg(8)).
 pub const KEEPALIVE_S: u16 = 25;

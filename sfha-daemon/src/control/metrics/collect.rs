@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use sfha_proto::carrier::CarrierState;
 use sfha_proto::config::FileState;
+use sfha_proto::findings::{Severity, listed};
 use sfha_proto::history::EventKind;
 use sfha_proto::mesh::{MeshStatus, PeerState};
 use sfha_proto::status::{ClusterStatus, NodeStatus, Phase, ResourceProblem, ServiceState, VipState};
@@ -73,6 +74,7 @@ fn put_status(text: &mut Text, status: &ClusterStatus) {
     nodes("sfha_node_online", "Whether a node is in Corosync's membership.", |node| node.online);
     nodes("sfha_node_daemon", "Whether a node's daemon is in the group.", |node| node.daemon);
     nodes("sfha_node_standby", "Whether a node is on standby.", |node| node.standby);
+    put_findings(text, status);
     put_resources(text, status);
     put_copies(text, status);
     put_safety(text, status);
@@ -91,6 +93,19 @@ fn put_status(text: &mut Text, status: &ClusterStatus) {
     text.family("sfha_config_in_step", "Whether config.yml matches the configuration of the cluster.", file);
     let down = status.links.iter().map(|link| (label([("link", &link.name)]), link.down.len() as f64));
     text.family("sfha_link_nodes_down", "Online nodes that a Corosync link does not reach.", down);
+}
+
+fn put_findings(text: &mut Text, status: &ClusterStatus) {
+    let found = listed(status);
+    let is_ok = found.iter().all(|it| it.severity == Severity::Info);
+    text.one("sfha_all_ok", "Whether the status says that all is OK.", flag(is_ok));
+    let samples = found.iter().map(|it| {
+        (
+            label([("code", it.code.as_str()), ("severity", it.severity.as_str()), ("subject", &it.subject)]),
+            1.0,
+        )
+    });
+    text.family("sfha_finding", "A finding of the status.", samples);
 }
 
 fn put_safety(text: &mut Text, status: &ClusterStatus) {
@@ -118,9 +133,6 @@ fn put_copies(text: &mut Text, status: &ClusterStatus) {
     text.family("sfha_copy_in_sync", "Whether a copy of a replicated service may be promoted.", in_sync);
     let is_async = copies().map(|(labels, _, copy)| (labels, flag(copy.is_async)));
     text.family("sfha_copy_async", "Whether a copy is meant to follow without being in sync.", is_async);
-    let free =
-        copies().filter_map(|(labels, _, copy)| Some((labels, copy.volume.as_ref()?.free_bytes as f64)));
-    text.family("sfha_volume_free_bytes", "What an application can still write to its volume.", free);
     let lags = copies().filter_map(|(labels, _, copy)| Some((labels, copy.lag_ms? as f64 / 1000.0)));
     text.family(
         "sfha_copy_lag_seconds",
@@ -176,9 +188,7 @@ fn put_resources(text: &mut Text, status: &ClusterStatus) {
     text.family("sfha_vip_holder", "The node that holds a VIP.", vips().filter_map(holder));
     let conflicts = vips().map(|v| (vip(&v.name), flag(v.conflict_with.is_some())));
     text.family("sfha_vip_conflict", "Whether another machine uses the address, too.", conflicts);
-    let lacks =
-        |v: &sfha_proto::status::VipStatus| v.lacking.iter().any(|l| Some(&l.node) == v.holder.as_ref());
-    let degraded = vips().map(|v| (vip(&v.name), flag(lacks(v))));
+    let degraded = vips().map(|v| (vip(&v.name), flag(v.holder_lack().is_some())));
     text.family(
         "sfha_vip_degraded",
         "Whether the holder of a VIP lacks a link or gateway, or fails its check.",

@@ -7,10 +7,10 @@ use sfha_core::probing::latency::between_nodes;
 use sfha_core::timing::{Profile, Timing};
 use sfha_proto::doctor::{Level, Observation, Symptom};
 use sfha_proto::mesh::{MeshStatus, PeerState, PeerStatus};
-use sfha_proto::status::{ClusterStatus, MissingVote, Phase};
+use sfha_proto::status::{ClusterStatus, Phase};
 
 use super::facts::{Disk, Facts, Mesh, OwnFile, Ports, Taken, Unit};
-use super::{firewall, nat, packets, readiness};
+use super::{cluster, firewall, nat, packets};
 use crate::io::systemd::{COROSYNC, GUARD, WG_DEVICE};
 use crate::lifecycle::init::DEFAULT_PORT;
 use crate::mesh::underlay::{WIREGUARD_OVERHEAD_BYTES, fitting};
@@ -70,7 +70,7 @@ pub fn judge(facts: &Facts) -> Vec<Observation> {
         super::fencing::judge(fencing, &mut all);
     }
     carriers(facts, &mut all);
-    all.extend(status(facts).into_iter().flat_map(readiness::judge));
+    all.extend(status(facts).into_iter().flat_map(cluster::judge));
     clock(facts, &mut all);
     all
 }
@@ -244,24 +244,6 @@ fn daemon(facts: &Facts, all: &mut Vec<Observation>) {
     if let (Some(votes), Some(needed)) = (status.quorum.votes, status.quorum.needed) {
         let found = if status.quorum.quorate { ok(Symptom::Quorum) } else { error(Symptom::NoQuorum) };
         all.push(found.with("votes", votes).with("needed", needed));
-    }
-    all.extend(third_vote(status));
-}
-
-fn third_vote(status: &ClusterStatus) -> Option<Observation> {
-    if let Some(device) = &status.quorum.device {
-        let found = match &device.problem {
-            None if status.nodes.len() < 2 || device.votes != Some(true) => return None,
-            None => ok(Symptom::Qdevice),
-            Some(problem) => warning(Symptom::QdeviceSilent)
-                .with("problem", problem.as_str())
-                .with("nodes", device.without.join(", ")),
-        };
-        return Some(found.with("host", device.host.as_str()));
-    }
-    match status.missing_vote()? {
-        MissingVote::Both => Some(warning(Symptom::TwoVotes)),
-        MissingVote::Neither => Some(warning(Symptom::EvenVotes).with("count", status.nodes.len())),
     }
 }
 

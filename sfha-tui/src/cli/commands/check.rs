@@ -1,10 +1,11 @@
 //! `sfha status --exit-code`: one line and an exit status for Nagios, Icinga and similar monitoring
 //! (<https://www.monitoring-plugins.org/doc/guidelines.html>).
 
+use sfha_proto::findings::{Severity, verdict};
 use sfha_proto::mesh::PeerState;
 use sfha_proto::status::{ClusterStatus, ServiceState, VipState};
 
-use crate::model::assess;
+use crate::model::concerns;
 use crate::text::problem::Problem;
 use crate::text::t;
 
@@ -41,11 +42,11 @@ impl PluginState {
 
 /// The state for a status, and the line.
 pub fn judge(status: &ClusterStatus) -> (PluginState, String) {
-    let concerns = assess::concerns(status);
-    let state = match concerns.iter().map(|concern| concern.is_critical).max() {
-        None => PluginState::Ok,
-        Some(true) => PluginState::Critical,
-        Some(false) => PluginState::Warning,
+    let concerns = concerns::concerns(status);
+    let state = match verdict(status) {
+        Severity::Info => PluginState::Ok,
+        Severity::Warning => PluginState::Warning,
+        Severity::Error => PluginState::Critical,
     };
     let text = if concerns.is_empty() {
         t!("all-well", nodes = status.nodes.len(), vips = serving(status))

@@ -2,13 +2,14 @@
 
 use serde_json::json;
 use sfha_proto::documents::{DeviceSetup, DeviceStatus, versioned};
+use sfha_proto::findings::Fault;
 use sfha_proto::message::method;
 use sfha_proto::status::ClusterStatus;
 
 use super::{ask, change, session, show, status};
 use crate::cli::{Global, QdeviceArgs, QdeviceTask};
 use crate::jobs::qdevice::{self, Device, Signing, Ssh};
-use crate::model::assess;
+use crate::model::concerns;
 use crate::text::paint::Paint;
 use crate::text::problem::Problem;
 use crate::text::t;
@@ -32,7 +33,8 @@ pub async fn run(global: &Global, task: QdeviceTask) -> Result<(), Problem> {
 
 fn text(status: &ClusterStatus, paint: Paint) -> String {
     let Some(device) = &status.quorum.device else {
-        let advice = assess::advice(status).map(|advice| format!("{advice}\n")).unwrap_or_default();
+        let risks = concerns::selected(status, |it| matches!(it.fault, Fault::TwoVotes | Fault::EvenVotes));
+        let advice = String::from_iter(risks.into_iter().map(|it| it.text + "\n"));
         return format!("{}\n{advice}", t!("qdevice-none"));
     };
     let tone = if device.votes == Some(true) && device.problem.is_none() { Tone::Good } else { Tone::Warn };

@@ -9,7 +9,7 @@ use sfha_proto::readiness::Readiness;
 use sfha_proto::status::{ClusterStatus, Detection, Latency, Phase, VipState};
 
 use crate::cli::table::Table;
-use crate::model::assess;
+use crate::model::concerns;
 use crate::text::format;
 use crate::text::paint::Paint;
 use crate::text::t;
@@ -24,8 +24,8 @@ pub fn status(status: &ClusterStatus, paint: Paint) -> String {
     if let Some((tone, line)) = words::safety::line(status) {
         text.push_str(&format!("{} {}\n", paint.mark(tone), paint.tone(tone.max(Tone::Plain), &line)));
     }
-    for risk in assess::risks(status) {
-        text.push_str(&format!("{} {}\n", paint.mark(Tone::Warn), paint.tone(Tone::Warn, &risk)));
+    for risk in concerns::risks(status) {
+        text.push_str(&format!("{} {}\n", paint.mark(Tone::Warn), paint.tone(Tone::Warn, &risk.text)));
     }
     text.extend(words::latency::proposed_sites(status).map(|sites| sites + "\n"));
     text.push('\n');
@@ -49,7 +49,7 @@ pub fn unconfigured(paint: Paint) -> String {
 }
 
 fn headline(status: &ClusterStatus, paint: Paint) -> String {
-    let concerns = assess::in_short(&assess::concerns(status));
+    let concerns = concerns::in_short(&concerns::concerns(status));
     if concerns.is_empty() {
         let serving = status.vips.iter().filter(|vip| vip.state == VipState::Active).count();
         let well = t!("all-well", nodes = status.nodes.len(), vips = serving);

@@ -3,13 +3,15 @@
 use std::time::Duration;
 
 use sfha_proto::ErrorCode;
+use sfha_proto::findings::{Fault, Finding, Severity, findings};
+use sfha_proto::readiness::Obstacle;
 use sfha_proto::status::ClusterStatus;
 use tokio::time::timeout;
 
-use super::{session, show, status};
+use super::{session, show_status, status};
 use crate::cli::Global;
 use crate::jobs::watch::{Look, Lost, Verdict};
-use crate::model::assess;
+use crate::model::concerns;
 use crate::text::problem::Problem;
 use crate::text::{format, t};
 
@@ -19,7 +21,7 @@ use crate::text::{format, t};
 /// `timed-out`, with what is still wrong.
 pub async fn until_all_ok(global: &Global, limit: Duration, mixed_versions: bool) -> Result<(), Problem> {
     let judge = |Look { answer: status, .. }: Look<'_>| {
-        let is_ok = !awaits_check(status) && concerns(status.clone(), mixed_versions).is_empty();
+        let is_ok = !awaits_check(status) && concerns(status, mixed_versions).is_empty();
         Verdict::of(is_ok.then(|| status.clone()))
     };
     // The operator's limit also counts for an absent daemon, however long it is.
@@ -32,11 +34,11 @@ pub async fn until_all_ok(global: &Global, limit: Duration, mixed_versions: bool
         }
     };
     let wrong = match timeout(limit, all_ok).await {
-        Ok(status) => return show(global, &status?, show::status),
+        Ok(status) => return show_status(global, &status?),
         Err(_) => match status(global).await {
-            Ok(status) => match concerns(status.clone(), mixed_versions) {
+            Ok(status) => match concerns(&status, mixed_versions) {
                 // A check that has not failed yet is no error: it may have a long interval.
-                wrong if wrong.is_empty() => return show(global, &status, show::status),
+                wrong if wrong.is_empty() => return show_status(global, &status),
                 wrong => wrong,
             },
             Err(problem) if problem.is(ErrorCode::NotPermitted) => return Err(problem),
@@ -50,15 +52,17 @@ pub async fn until_all_ok(global: &Global, limit: Duration, mixed_versions: bool
 }
 
 fn awaits_check(status: &ClusterStatus) -> bool {
-    status.health.iter().any(|check| check.healthy.is_none() && !check.nodes.is_empty())
+    findings(status).iter().any(|it| matches!(it.fault, Fault::CheckPending(_)))
 }
 
-fn concerns(mut status: ClusterStatus, mixed_versions: bool) -> Vec<String> {
-    if mixed_versions {
-        status.nodes.iter_mut().for_each(|node| node.program = None);
-    }
-    // Only the operator can settle this, and scripts that add such a project or upgrade its nodes have to go on.
-    assess::concerns(&assess::ignoring_local_data(&status)).into_iter().map(|concern| concern.text).collect()
+fn concerns(status: &ClusterStatus, mixed_versions: bool) -> Vec<String> {
+    let is_awaited = |finding: &Finding<'_>| match finding.fault {
+        Fault::MixedVersions => !mixed_versions,
+        // Only the operator can settle this, and scripts that add such a project or upgrade its nodes have to go on.
+        Fault::NotReady(_, it) if it.reason == Obstacle::LocalData => false,
+        _ => finding.severity > Severity::Info,
+    };
+    concerns::selected(status, is_awaited).into_iter().map(|concern| concern.text).collect()
 }
 
 #[cfg(test)]
@@ -79,11 +83,11 @@ mod tests {
     #[test]
     fn different_versions_are_a_concern_unless_they_are_expected() {
         let mut status = World::new(Size::Small, jiff::Timestamp::now()).status();
-        let before = concerns(status.clone(), false);
+        let before = concerns(&status, false);
         for (index, node) in status.nodes.iter_mut().enumerate() {
             node.program = Some(format!("0.{index}.0"));
         }
-        assert_eq!(concerns(status.clone(), false).len(), before.len() + 1);
-        assert_eq!(concerns(status, true), before);
+        assert_eq!(concerns(&status, false).len(), before.len() + 1);
+        assert_eq!(concerns(&status, true), before);
     }
 }

@@ -1,16 +1,16 @@
 //! An incident: what is down, since when, why, what is being done, and whether an operator has to act.
 
+use std::collections::BTreeSet;
+
 use jiff::Timestamp;
-use sfha_proto::status::{
-    ClusterStatus, NodeStatus, Phase, ResourceProblem, ServiceState, ServiceStatus, VipState, VipStatus,
-    WaitsFor,
-};
+use sfha_proto::findings::{Fault, Finding, Severity, Subject, findings};
+use sfha_proto::prospect::Prospect;
+use sfha_proto::status::{ClusterStatus, ServiceState, VipState, WaitsFor};
 
 use super::{App, Event, Item, Topic};
-use crate::model::assess::{self, About, Concern};
+use crate::model::concerns::{self, Concern};
 use crate::text::fencing;
 use crate::text::t;
-use crate::text::words::urgency::{self, Prospect};
 use crate::text::words::{self, Tone};
 
 /// Names listed in a sentence; the others are counted.
@@ -39,49 +39,48 @@ pub struct Trouble {
     pub notes: Vec<String>,
 }
 
+/// How a finding affects an item.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Harm {
+    /// A node is down, or its state is unknown.
+    Absent,
+    Down,
+    Recovering,
+    CheckFails,
+    /// The unit of a service is active, but a container or a pending check says otherwise.
+    Degraded,
+}
+
+/// The item that a finding shows not to work. What an operator has stopped is not harmed.
+fn harm(finding: &Finding<'_>) -> Option<(Item, Harm)> {
+    let outage = if finding.is_urgent { Harm::Down } else { Harm::Recovering };
+    let harm = match finding.fault {
+        Fault::VipDown(_, Prospect::Intended) | Fault::ServiceDown(_, Prospect::Intended) => return None,
+        Fault::Offline(_) | Fault::NoDaemon(_) | Fault::Unseen => Harm::Absent,
+        Fault::VipDown(..) | Fault::VipConflict(..) | Fault::VipDegraded(..) | Fault::NotRouted(_) => outage,
+        Fault::ServiceDown(..) | Fault::WritesWait(_) => outage,
+        Fault::CheckFails(_) => Harm::CheckFails,
+        Fault::ContainersDown(_) => Harm::Degraded,
+        Fault::CheckPending(check) if finding.severity > Severity::Info => {
+            return Some((Item::Service(check.service.clone()?), Harm::Degraded));
+        }
+        _ => return None,
+    };
+    Some((Item::of(finding.subject.clone())?, harm))
+}
+
 /// Whether something is broken, or a resource waits for the end of a failure. Planned work is no incident.
 fn is_incident(status: &ClusterStatus) -> bool {
-    status.phase != Phase::Unconfigured
-        && (words::is_cut_off(status)
-            || status.nodes.iter().any(is_down)
-            || status.vips.iter().any(|vip| is_vip_broken(vip, status))
-            || status.services.iter().any(|service| is_service_broken(service, status))
-            || status.services.iter().any(|service| has_broken_container(service, status))
-            || status.health.iter().any(|check| check.healthy == Some(false)))
-}
-
-fn is_down(node: &NodeStatus) -> bool {
-    !(node.online && node.daemon)
-}
-
-fn is_vip_broken(vip: &VipStatus, status: &ClusterStatus) -> bool {
-    let is_degraded = vip.lacking.iter().any(|lacking| Some(&lacking.node) == vip.holder.as_ref());
-    words::vip(vip, status).0 == Tone::Bad || vip.state == VipState::Waiting || is_degraded
-}
-
-/// During a planned move a service is stopped, too.
-fn is_service_broken(service: &ServiceStatus, status: &ClusterStatus) -> bool {
-    is_service_troubled(service, status)
-        && (service.state == ServiceState::Failed || words::service(service, status).0 == Tone::Bad)
-}
-
-fn has_broken_container(service: &ServiceStatus, status: &ClusterStatus) -> bool {
-    let is_maintained = status.maintenance || service.maintenance;
-    let is_broken = service.container_problems.values().any(|it| !it.is_meant());
-    is_service_degraded(service, status) && is_broken && !is_maintained
-}
-
-/// Not serving, and not on purpose.
-fn is_service_troubled(service: &ServiceStatus, status: &ClusterStatus) -> bool {
-    match service.state {
-        ServiceState::Active => service.problem == Some(ResourceProblem::WritesWait),
-        _ => urgency::service(service, status) != Prospect::Intended,
-    }
-}
-
-/// Its unit is active, but a container or a pending check says otherwise. A failed check has its own row.
-fn is_service_degraded(service: &ServiceStatus, status: &ClusterStatus) -> bool {
-    service.state == ServiceState::Active && words::service(service, status).0 == Tone::Warn
+    let is_broken = |finding: &Finding<'_>| match finding.fault {
+        Fault::VipDown(vip, _) if vip.state == VipState::Waiting => true,
+        Fault::ServiceDown(service, _) if service.state == ServiceState::Failed => true,
+        Fault::CheckFails(_) => true,
+        Fault::ContainersDown(it) => {
+            !status.is_maintained(&it.name) && it.container_problems.values().any(|it| !it.is_meant())
+        }
+        _ => finding.is_urgent,
+    };
+    status.is_cut_off() || findings(status).iter().any(|it| harm(it).is_some() && is_broken(it))
 }
 
 impl App {
@@ -99,26 +98,15 @@ impl App {
         let (nodes, rest): (Vec<_>, Vec<_>) = troubles.iter().partition(|it| it.item.node().is_some());
         let root = |trouble: &Trouble| Some(self.feed.events.chain(self.onset(&trouble.item)?.id).first()?.1);
         let cause = rest.into_iter().chain(nodes).find_map(root).cloned();
-        let mut others = assess::concerns(status);
-        others.retain(|concern| matches!(concern.about, About::Cluster | About::Fencing));
+        let mut others = concerns::concerns(status);
+        others.retain(|concern| matches!(concern.subject, Subject::Cluster | Subject::Fencing));
         Some(Incident { outlook: outlook(status), cause, troubles, others })
     }
 
     /// The items of an incident, in the order of the screen.
     pub(super) fn troubled(&self) -> Vec<Item> {
-        let Some(status) = &self.feed.status else { return Vec::new() };
-        let nodes = status.nodes.iter().filter(|node| is_down(node));
-        let vips = status.vips.iter().filter(|it| is_vip_troubled(it, status));
-        let services = status
-            .services
-            .iter()
-            .filter(|it| is_service_troubled(it, status) || is_service_degraded(it, status));
-        let checks = status.health.iter().filter(|check| check.healthy == Some(false));
-        (nodes.map(|node| Item::Node(node.name.clone())))
-            .chain(vips.map(|vip| Item::Vip(vip.name.clone())))
-            .chain(services.map(|service| Item::Service(service.name.clone())))
-            .chain(checks.map(|check| Item::Check(check.name.clone())))
-            .collect()
+        let found = self.feed.status.iter().flat_map(findings);
+        Vec::from_iter(BTreeSet::from_iter(found.filter_map(|it| Some(harm(&it)?.0))))
     }
 
     fn trouble(&self, status: &ClusterStatus, item: Item) -> Option<Trouble> {
@@ -180,36 +168,29 @@ impl App {
     }
 }
 
-/// Broken, or on its way to a node.
-fn is_vip_troubled(vip: &VipStatus, status: &ClusterStatus) -> bool {
-    is_vip_broken(vip, status)
-        || words::vip(vip, status).0 != Tone::Good && urgency::vip(vip, status) != Prospect::Intended
-}
-
 /// Whether the cluster gets by without an operator.
 fn outlook(status: &ClusterStatus) -> (Tone, String) {
-    if words::is_cut_off(status) {
+    if status.is_cut_off() {
         return (Tone::Bad, t!("outlook-cut-off"));
     }
 
-    let vips = status.vips.iter().filter(|it| is_vip_troubled(it, status));
-    let vips = vips.map(|vip| (&vip.name, words::vip(vip, status).0 == Tone::Warn));
-    let services = status.services.iter().filter(|service| is_service_troubled(service, status));
-    let services = services.map(|it| (&it.name, words::service(it, status).0 == Tone::Warn));
-    let (coming, down): (Vec<_>, Vec<_>) = vips.chain(services).partition(|(_, comes)| *comes);
-    let degraded = status.services.iter().filter(|it| is_service_degraded(it, status));
-    let degraded = Vec::from_iter(degraded.map(|it| it.name.clone()));
-    let names =
-        |list: &[(&String, bool)]| words::some_of(list.iter().map(|it| it.0.clone()).collect(), MAX_NAMES);
+    let harms = Vec::from_iter(findings(status).iter().filter_map(harm));
+    let names = |wanted: Harm| {
+        let names = harms.iter().filter_map(|(item, harm)| match item {
+            Item::Vip(name) | Item::Service(name) | Item::Check(name) if *harm == wanted => {
+                Some(name.clone())
+            }
+            _ => None,
+        });
+        let mut names = Vec::from_iter(names);
+        names.dedup();
+        (!names.is_empty()).then(|| words::some_of(names, MAX_NAMES))
+    };
     match status.assess_safety().failures_survived {
-        _ if !down.is_empty() => (Tone::Bad, t!("outlook-act", names = names(&down))),
-        _ if !coming.is_empty() => (Tone::Warn, t!("outlook-wait", names = names(&coming))),
-        _ if status.health.iter().any(|check| check.healthy == Some(false)) => {
-            (Tone::Bad, t!("outlook-check"))
-        }
-        _ if !degraded.is_empty() => {
-            (Tone::Warn, t!("outlook-degraded", names = words::some_of(degraded, MAX_NAMES)))
-        }
+        _ if let Some(names) = names(Harm::Down) => (Tone::Bad, t!("outlook-act", names = names)),
+        _ if let Some(names) = names(Harm::Recovering) => (Tone::Warn, t!("outlook-wait", names = names)),
+        _ if names(Harm::CheckFails).is_some() => (Tone::Bad, t!("outlook-check")),
+        _ if let Some(names) = names(Harm::Degraded) => (Tone::Warn, t!("outlook-degraded", names = names)),
         Some(0) if status.spare_nodes() == Some(0) => (Tone::Warn, t!("outlook-last")),
         Some(0) => (Tone::Warn, t!("outlook-single-point")),
         _ => (Tone::Good, t!("outlook-later")),

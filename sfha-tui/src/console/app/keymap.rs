@@ -5,7 +5,7 @@ use tui_input::InputRequest;
 use tui_logger::TuiWidgetEvent as Log;
 
 use crate::console::app::{App, Item, Kind, Msg, Popup, Stage, View};
-use crate::model::{assess, token};
+use crate::model::{concerns, token};
 use crate::text::t;
 
 /// Where a key works.
@@ -375,7 +375,7 @@ pub fn possible(app: &App, msg: &Msg) -> bool {
         }
         Msg::Menu => !app.offered().is_empty(),
         Msg::Concerns => {
-            app.feed.status.as_ref().is_some_and(|status| assess::concerns_and_risks(status).len() > 1)
+            app.feed.status.as_ref().is_some_and(|status| concerns::concerns_and_risks(status).len() > 1)
         }
         Msg::Open if app.nav.view == View::Events => app.feed.events.all().len() > 0,
         Msg::Open => app.nav.popup.is_some() || app.nav.selected().is_some(),

@@ -5,8 +5,10 @@ use std::collections::BTreeMap;
 use tui_input::Input;
 use tui_logger::TuiWidgetEvent;
 
+use sfha_proto::findings::Subject;
+
 use super::{App, Zoom};
-use crate::model::assess;
+use crate::model::concerns;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum View {
@@ -75,6 +77,17 @@ pub enum Item {
 }
 
 impl Item {
+    /// `None` if a finding is about no single item.
+    pub fn of(subject: Subject) -> Option<Self> {
+        match subject {
+            Subject::Cluster | Subject::Mesh | Subject::Fencing => None,
+            Subject::Node(name) => Some(Self::Node(name)),
+            Subject::Vip(name) => Some(Self::Vip(name)),
+            Subject::Service(name) => Some(Self::Service(name)),
+            Subject::Check(name) => Some(Self::Check(name)),
+        }
+    }
+
     /// The name, if it is a node or the peer of one.
     pub fn node(&self) -> Option<&str> {
         match self {
@@ -171,7 +184,7 @@ impl App {
         }
         if let Some(Popup::Concerns(line)) = self.nav.popup {
             let count =
-                self.feed.status.as_ref().map_or(0, |status| assess::concerns_and_risks(status).len());
+                self.feed.status.as_ref().map_or(0, |status| concerns::concerns_and_risks(status).len());
             self.nav.popup = Some(Popup::Concerns(line.saturating_add_signed(lines).min(count.max(1) - 1)));
             return;
         }

@@ -1,7 +1,9 @@
 //! What a key acts on: the selected row, or the node or resource that the row is about.
 
+use sfha_proto::findings::Subject;
+
 use super::{App, Item, Topic, View};
-use crate::model::assess::{self, About};
+use crate::model::concerns;
 use crate::text::words;
 
 impl App {
@@ -45,17 +47,16 @@ impl App {
 
     /// Selects the subject of an alert in its view.
     pub(super) fn select_concern(&mut self, line: usize) {
-        let concerns = self.feed.status.as_ref().map(assess::concerns_and_risks).unwrap_or_default();
-        let (view, item) = match concerns.into_iter().nth(line).map(|concern| concern.about) {
-            None => (self.nav.view, None),
-            Some(About::Cluster) => (View::Nodes, None),
-            Some(About::Mesh) => (View::Mesh, None),
-            Some(About::Fencing) => (View::Fencing, None),
-            Some(About::Node(name)) => (View::Nodes, Some(Item::Node(name))),
-            Some(About::Vip(name)) => (View::Resources, Some(Item::Vip(name))),
-            Some(About::Service(name)) => (View::Resources, Some(Item::Service(name))),
-            Some(About::Check(name)) => (View::Resources, Some(Item::Check(name))),
+        let concerns = self.feed.status.as_ref().map(concerns::concerns_and_risks).unwrap_or_default();
+        let subject = concerns.into_iter().nth(line).map(|concern| concern.subject);
+        let view = match subject {
+            None => self.nav.view,
+            Some(Subject::Cluster | Subject::Node(_)) => View::Nodes,
+            Some(Subject::Mesh) => View::Mesh,
+            Some(Subject::Fencing) => View::Fencing,
+            Some(Subject::Vip(_) | Subject::Service(_) | Subject::Check(_)) => View::Resources,
         };
+        let item = subject.and_then(Item::of);
         self.show(view);
         if item.is_some() {
             let list = self.nav.list_mut();

@@ -12,7 +12,7 @@ use unicode_width::UnicodeWidthStr;
 use super::{Spots, theme};
 use crate::console::app::keymap;
 use crate::console::app::{App, Link, Msg, View};
-use crate::model::assess::{self, Concern};
+use crate::model::concerns::{self, Concern};
 use crate::text::words::{self, Tone};
 use crate::text::{format, t};
 
@@ -198,7 +198,7 @@ fn verdict(app: &App, status: &ClusterStatus, width: usize) -> Line<'static> {
     if theme::stale(app) {
         return stale(app, width);
     }
-    let concerns = assess::concerns_and_risks(status);
+    let concerns = concerns::concerns_and_risks(status);
     let Some(Concern { tone, text, .. }) = concerns.first() else {
         let serving = status.vips.iter().filter(|vip| vip.state == VipState::Active).count();
         let well = t!("all-well", nodes = status.nodes.len(), vips = serving);

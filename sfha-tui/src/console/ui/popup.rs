@@ -11,7 +11,7 @@ use unicode_width::UnicodeWidthStr;
 use super::{Spots, details, events, theme};
 
 use crate::console::app::{App, Item, Popup};
-use crate::model::assess;
+use crate::model::concerns;
 use crate::text::t;
 use crate::text::words::Tone;
 
@@ -136,10 +136,10 @@ pub fn more(app: &App, above: usize, below: usize) -> Line<'static> {
 
 /// The problems that fit, the selected one among them; the worst first.
 fn concerns(app: &App, at: usize, area: Rect) -> (String, Tone, Vec<Line<'static>>) {
-    let concerns = app.feed.status.as_ref().map(assess::concerns_and_risks).unwrap_or_default();
+    let concerns = app.feed.status.as_ref().map(concerns::concerns_and_risks).unwrap_or_default();
     let worst = concerns.first().map_or(Tone::Good, |concern| concern.tone);
     let width = usize::from(MAX_COLUMNS.min(area.width.saturating_sub(2)).saturating_sub(8)).max(10);
-    let entry = |(number, concern): (usize, &assess::Concern)| -> Vec<Line<'static>> {
+    let entry = |(number, concern): (usize, &concerns::Concern)| -> Vec<Line<'static>> {
         let mut start = Some(vec![pointer(app, number == at), theme::mark(app, concern.tone)]);
         let line = |part: String| {
             let mut spans = start.take().unwrap_or_else(|| vec![Span::raw("   ")]);

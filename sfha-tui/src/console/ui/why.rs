@@ -151,7 +151,7 @@ fn placed(
 /// The nodes that could not have it, and why.
 fn others(status: &ClusterStatus, name: &str, holder: Option<&str>, reasons: &mut Vec<(Tone, String)>) {
     let mut out: Vec<String> = Vec::new();
-    let known = status.nodes.iter().filter(|_| !words::is_cut_off(status));
+    let known = status.nodes.iter().filter(|_| !status.is_cut_off());
     for node in known.filter(|node| Some(node.name.as_str()) != holder) {
         let why = match node {
             NodeStatus { online: false, .. } => t!("node-offline"),

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use sfha_proto::carrier::{CarrierErrorKind, CarrierState, Via};
+use sfha_proto::carrier::{CarrierState, Via};
+use sfha_proto::prospect;
 use sfha_proto::status::VipStatus;
 
 use super::Tone;
@@ -36,15 +37,13 @@ pub fn interface(vip: &VipStatus) -> String {
 /// Where the provider has the address of a VIP that is on a node.
 pub fn state(vip: &VipStatus) -> Option<(Tone, String)> {
     let node = vip.holder.as_deref().filter(|_| vip.via.has_provider())?;
-    let (tone, state) = match vip.carrier_state {
-        CarrierState::Here => (Tone::Good, "here"),
-        CarrierState::Moving => (Tone::Warn, "moving"),
-        CarrierState::Elsewhere => (Tone::Bad, "elsewhere"),
-        CarrierState::Unknown if vip.holder_report().is_some_and(|it| it.routed_here) => {
-            (Tone::Warn, "unknown")
-        }
-        CarrierState::Unknown => (Tone::Bad, "unknown"),
+    let state = match vip.carrier_state {
+        CarrierState::Here => "here",
+        CarrierState::Moving => "moving",
+        CarrierState::Elsewhere => "elsewhere",
+        CarrierState::Unknown => "unknown",
     };
+    let tone = prospect::route(vip).map_or(Tone::Good, Tone::from);
     let (name, driver) = (vip.name.as_str(), vip.via.title());
     Some((tone, t!("carrier-state", state = state, name = name, driver = driver, node = node)))
 }
@@ -52,10 +51,8 @@ pub fn state(vip: &VipStatus) -> Option<(Tone, String)> {
 /// Which nodes cannot use the provider, one sentence for each reason.
 pub fn problems(vip: &VipStatus) -> Vec<String> {
     let mut nodes: BTreeMap<String, Vec<&str>> = BTreeMap::new();
-    for (node, report) in &vip.carrier {
-        if let Some(error) = report.error.as_ref().filter(|error| error.kind != CarrierErrorKind::Locked) {
-            nodes.entry(error.to_text()).or_default().push(node);
-        }
+    for (node, error) in vip.provider_errors() {
+        nodes.entry(error.to_text()).or_default().push(node);
     }
     let sentence = |(why, nodes): (String, Vec<&str>)| {
         let failed =

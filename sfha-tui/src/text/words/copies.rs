@@ -2,9 +2,9 @@
 
 use jiff::Timestamp;
 use sfha_core::agreement::replication::LATE_MS;
-use sfha_proto::readiness::Obstacle;
+use sfha_proto::prospect::{self, Rescue};
 use sfha_proto::replication::{CopyState, CopyStatus, CopyWarning, CopyWarningCode, DriverProblem};
-use sfha_proto::status::{ServiceStatus, WaitCause};
+use sfha_proto::status::ServiceStatus;
 use sfha_proto::volume::FolderUsers;
 
 use super::Tone;
@@ -24,15 +24,16 @@ pub fn problem_code(copy: &CopyStatus) -> Option<DriverProblem> {
 
 pub fn state(service: &ServiceStatus, copy: &CopyStatus, now: Timestamp) -> (Tone, String) {
     let is_in_sync = service.is_in_sync(&copy.node);
+    let tone = prospect::copy(service, copy).map_or(Tone::Good, Tone::from);
     if copy.problem == Some(DriverProblem::Incomplete)
         && copy.stale_since.is_none()
         && !is_in_sync
         && copy.percent.is_none()
     {
-        return (Tone::Warn, t!("copy-first"));
+        return (tone, t!("copy-first"));
     }
     if let Some(why) = copy.problem.as_ref().filter(|it| it.parts().0 == DriverProblem::LacksFolder) {
-        return (Tone::Warn, problem(why));
+        return (tone, problem(why));
     }
     let mut parts = vec![t!("copy-state", state = copy.state.as_str())];
     parts.extend(copy.percent.map(|percent| format::share(f64::from(percent) / 100.0)));
@@ -54,12 +55,9 @@ pub fn state(service: &ServiceStatus, copy: &CopyStatus, now: Timestamp) -> (Ton
     parts.extend(replay_lag.map(|ms| t!("copy-replay-lag", time = format::millis(ms))));
     parts.extend(copy.pending.as_ref().map(|task| t!("copy-pending", task = task.as_str())));
     let text = parts.join(", ");
-    let works = matches!(copy.state, CopyState::Primary | CopyState::Following) || service.stopped;
-    // The cluster never replaces other data by itself.
-    let trouble = if copy.state == CopyState::Foreign { Tone::Bad } else { Tone::Warn };
     match &copy.problem {
-        Some(why) => (trouble, format!("{text} ({})", problem(why))),
-        None => (if service.keeps_up(copy) && works { Tone::Good } else { trouble }, text),
+        Some(why) => (tone, format!("{text} ({})", problem(why))),
+        None => (tone, text),
     }
 }
 
@@ -179,44 +177,17 @@ pub fn kept(service: &ServiceStatus) -> Vec<(Tone, String)> {
 /// What only an operator can decide.
 pub fn advice(service: &ServiceStatus) -> Vec<(Tone, String)> {
     let name = service.name.as_str();
-    let may_come = |copy: &CopyStatus| {
-        let problem = copy.problem.as_ref().map(|it| it.parts().0);
-        let is_intact = matches!(
-            problem,
-            Some(
-                DriverProblem::ReplicaRefusesLogin
-                    | DriverProblem::FolderInUse
-                    | DriverProblem::FolderChanged
-            )
-        );
-        service.is_in_sync(&copy.node) && (copy.state == CopyState::Starting || is_intact)
-    };
-    let is_held_back = |copy: &CopyStatus| {
-        service.is_in_sync(&copy.node)
-            && service.not_ready.iter().any(|it| it.node == copy.node && it.reason == Obstacle::Standby)
-    };
-    if service.waits_for.as_ref().is_some_and(|waits| {
-        matches!(
-            waits.code,
-            WaitCause::CurrentCopy | WaitCause::IntactDisks | WaitCause::BelowFloor | WaitCause::CopyAhead
-        )
-    }) {
-        let is_restored = !service.folders.is_empty() && service.in_sync.as_ref().is_some_and(Vec::is_empty);
-        if is_restored && service.copies.iter().all(|it| it.problem == Some(DriverProblem::Incomplete)) {
-            return vec![(
+    match prospect::rescue(service) {
+        Some(Rescue::RestoreFiles) => {
+            vec![(
                 Tone::Bad,
                 t!("volume-from-backup", name = name, paths = visible(&service.folders.join(", "))),
-            )];
+            )]
         }
-        // Before the first copy exists, no node could take over, even if a loss of data were accepted.
-        let has_data = |copy: &CopyStatus| {
-            copy.state != CopyState::Unknown && copy.problem != Some(DriverProblem::Incomplete)
-        };
-        let is_lost = (service.folders.is_empty() || service.copies.iter().any(has_data))
-            && !service.copies.iter().any(|copy| may_come(copy) || is_held_back(copy));
-        return is_lost.then(|| (Tone::Bad, t!("copy-accept-loss", name = name))).into_iter().collect();
+        Some(Rescue::AcceptLoss) => vec![(Tone::Bad, t!("copy-accept-loss", name = name))],
+        None if service.waits_for_copy() => Vec::new(),
+        None => service.copies.iter().filter_map(|copy| Some((Tone::Warn, remedy(service, copy)?))).collect(),
     }
-    service.copies.iter().filter_map(|copy| Some((Tone::Warn, remedy(service, copy)?))).collect()
 }
 
 /// How to replace a copy that may never catch up.
@@ -241,16 +212,13 @@ fn remedy(service: &ServiceStatus, copy: &CopyStatus) -> Option<String> {
     }
 }
 
-/// The copies in trouble and the warnings. A remedy is only named while there is a primary to copy from.
-pub fn troubles(service: &ServiceStatus, now: Timestamp) -> Vec<(Tone, String)> {
-    let copies = service.copies.iter().map(|copy| {
-        let (tone, line) = line(service, copy, now);
-        match remedy(service, copy).filter(|_| service.holder.as_ref().is_some_and(|it| *it != copy.node)) {
-            Some(remedy) => (tone, format!("{line} {remedy}")),
-            None => (tone, line),
-        }
-    });
-    copies.chain(warnings(service)).filter(|(tone, _)| *tone >= Tone::Warn).collect()
+/// Describes a copy in trouble. A remedy is only named while there is a primary to copy from.
+pub fn unfit(service: &ServiceStatus, copy: &CopyStatus, now: Timestamp) -> String {
+    let (_, line) = line(service, copy, now);
+    match remedy(service, copy).filter(|_| service.holder.as_ref().is_some_and(|it| *it != copy.node)) {
+        Some(remedy) => format!("{line} {remedy}"),
+        None => line,
+    }
 }
 
 #[cfg(test)]
@@ -276,7 +244,7 @@ mod tests {
         let advises_loss = |problem| {
             let service = serde_json::json!({
                 "name": "app", "unit": "app.service", "state": "stopped", "failures": 0, "in_sync": ["a"],
-                "waits_for": {"code": WaitCause::CurrentCopy},
+                "waits_for": {"code": "current-copy"},
                 "copies": [{"node": "a", "state": "failed", "problem": problem}],
             });
             advice(&serde_json::from_value(service).unwrap()).iter().any(|it| it.1.contains("--accept-loss"))

@@ -101,7 +101,7 @@ impl Hindered<'_> {
                     data = visible(self.name.unwrap_or_default())
                 )
             }
-            _ if is_of_data(self.reason) => {
+            _ if self.reason.is_of_data() => {
                 t!("not-ready-absent", nodes = nodes, names = names, why = why(self.reason, self.name))
             }
             _ => t!("not-ready", nodes = nodes, names = names, why = why(self.reason, self.name)),
@@ -114,27 +114,24 @@ impl Hindered<'_> {
     }
 }
 
-/// Whether containers wait because of this obstacle. That also happens on the holder.
-pub fn is_of_data(reason: &Obstacle) -> bool {
-    matches!(reason, Obstacle::NoData | Obstacle::VolumeElsewhere)
-}
-
 /// What keeps nodes that are in service from taking these resources over.
 pub fn hindered<'a>(resources: impl Iterator<Item = Readiness<'a>>) -> Vec<Hindered<'a>> {
+    grouped(resources.flat_map(|resource| {
+        resource
+            .not_ready
+            .iter()
+            .filter(move |it| resource.is_hindered_by(it))
+            .map(move |it| (resource.name, it))
+    }))
+}
+
+/// Joins the obstacles that are alike. Each comes with the name of its resource.
+pub fn grouped<'a>(obstacles: impl Iterator<Item = (&'a str, &'a NotReady)>) -> Vec<Hindered<'a>> {
     let mut by_node = BTreeMap::<_, Hindered<'a>>::new();
-    for resource in resources {
-        let counts = |it: &&NotReady| resource.holder != Some(it.node.as_str()) || is_of_data(&it.reason);
-        for found in resource.not_ready.iter().filter(counts) {
-            let (reason, name, node) = (&found.reason, found.name.as_deref(), found.node.as_str());
-            if !reason.is_expected() {
-                let new = || Hindered { reason, name, nodes: vec![node], resources: Vec::new() };
-                by_node
-                    .entry((reason.as_str(), name, node))
-                    .or_insert_with(new)
-                    .resources
-                    .push(resource.name);
-            }
-        }
+    for (resource, found) in obstacles {
+        let (reason, name, node) = (&found.reason, found.name.as_deref(), found.node.as_str());
+        let new = || Hindered { reason, name, nodes: vec![node], resources: Vec::new() };
+        by_node.entry((reason.as_str(), name, node)).or_insert_with(new).resources.push(resource);
     }
     let mut all: Vec<Hindered<'a>> = by_node.into_values().collect();
     all.dedup_by(|next, kept| {
@@ -147,10 +144,13 @@ pub fn hindered<'a>(resources: impl Iterator<Item = Readiness<'a>>) -> Vec<Hinde
     all
 }
 
-/// Like `hindered`, but shorter: if the same nodes lack many things of one kind, such as the image of each project,
-/// only the first thing is named.
 pub fn hindered_in_short<'a>(resources: impl Iterator<Item = Readiness<'a>>) -> Vec<Hindered<'a>> {
-    let (all, mut short) = (hindered(resources), Vec::new());
+    shortened(&hindered(resources))
+}
+
+/// If the same nodes lack many things of one kind, such as the image of each project, only the first thing is named.
+pub fn shortened<'a>(all: &[Hindered<'a>]) -> Vec<Hindered<'a>> {
+    let mut short = Vec::new();
     for alike in all.chunk_by(|a, b| (a.reason, &a.nodes) == (b.reason, &b.nodes)) {
         // Data that would be left behind is always named.
         if alike.len() <= MAX_NAMES || *alike[0].reason == Obstacle::LocalData {

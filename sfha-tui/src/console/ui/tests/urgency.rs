@@ -4,9 +4,10 @@ use ratatui::style::Color;
 use serde_json::{Value, from_value, json};
 use sfha_core::config::resources::Service;
 use sfha_core::{Command, Event, UnitState};
+use sfha_proto::findings::{Severity, verdict};
 
 use super::*;
-use crate::model::assess;
+use crate::model::concerns;
 use crate::text::words::{self, Tone};
 
 /// Whether the screens have red, whether there is an incident, and whether monitoring reports it as critical.
@@ -23,7 +24,7 @@ fn judged(mut service: Value) -> (bool, bool, bool) {
         stage.buffer(120, 40).content().iter().any(|cell| cell.fg == Color::Red)
     });
     assert_eq!(has_red, [has_red[0]; 4], "{service}");
-    (has_red[0], is_incident, assess::concerns(&status).iter().any(|it| it.is_critical))
+    (has_red[0], is_incident, verdict(&status) == Severity::Error)
 }
 
 #[test]
@@ -78,8 +79,8 @@ fn the_cluster_reports_a_retry_until_it_gives_up() {
 fn a_check_that_fails_during_its_grace_is_a_warning() {
     let mut status = stage::small().status();
     (status.health[0].healthy, status.health[0].last_error) = (None, Some("refused".into()));
-    let found = Vec::from_iter(assess::concerns(&status).iter().map(|it| (it.tone, it.is_critical)));
-    assert_eq!(found, [(Tone::Warn, false)]);
+    let tones = Vec::from_iter(concerns::concerns(&status).iter().map(|it| it.tone));
+    assert_eq!((tones, verdict(&status)), (vec![Tone::Warn], Severity::Warning));
 }
 
 #[test]
@@ -105,10 +106,10 @@ fn a_copy_with_other_data_is_red_and_its_alert_has_the_remedy() {
         let copy = database.copies.iter_mut().find(|it| Some(&it.node) != database.holder.as_ref()).unwrap();
         copy.state = state.into();
         let remedy = format!("sfha service rebuild {} {}", database.name, copy.node);
-        let found = assess::concerns(&status);
+        let found = concerns::concerns(&status);
         let found =
-            Vec::from_iter(found.iter().map(|it| (it.tone, it.text.contains(&remedy), it.is_critical)));
-        assert_eq!(found, [(tone, has_remedy, false)], "{state}");
+            Vec::from_iter(found.iter().map(|it| (it.tone, it.text.contains(&remedy), verdict(&status))));
+        assert_eq!(found, [(tone, has_remedy, Severity::Warning)], "{state}");
     }
 }
 
@@ -118,7 +119,7 @@ fn a_node_may_lack_a_program_unless_it_has_a_copy_of_its_files() {
         let mut status = stage::small().status();
         let service = status.services.iter_mut().find(|it| it.name == service).unwrap();
         service.not_ready = from_value(json!([{"node": "node1", "reason": "no-unit"}])).unwrap();
-        assert_eq!(assess::concerns(&status).len(), concerns);
+        assert_eq!(concerns::concerns(&status).len(), concerns);
     }
 }
 

@@ -5,7 +5,7 @@ use sfha_proto::status::{HealthStatus, ServiceState};
 
 use super::*;
 use crate::jobs::watch::STATUS_DELAY;
-use crate::model::assess;
+use crate::model::concerns;
 use crate::text::words;
 
 pub fn target(app: &App, wizard: &Wizard) -> Vec<Sentence> {
@@ -37,7 +37,7 @@ pub fn resource(app: &App, wizard: &Wizard, name: &str) -> Vec<Sentence> {
     let hindered =
         words::readiness::hindered(status.readiness().filter(|it| it.name == name && !is_starting));
     lines.extend(hindered.iter().filter(|it| *it.reason != Obstacle::NotInSync).map(|it| it.advice()));
-    for concern in assess::concerns(status).into_iter().filter(|it| !is_starting || it.tone == Tone::Bad) {
+    for concern in concerns::concerns(status).into_iter().filter(|it| !is_starting || it.tone == Tone::Bad) {
         if lines.iter().all(|(_, text)| !text.starts_with(&concern.text)) {
             lines.retain(|(_, text)| !concern.text.starts_with(text));
             lines.push((concern.tone, concern.text));
@@ -49,7 +49,7 @@ pub fn resource(app: &App, wizard: &Wizard, name: &str) -> Vec<Sentence> {
 /// The verdict after a change to a whole server, followed by the concerns of the cluster, which alone decide it.
 pub fn cluster(app: &App, wizard: &Wizard) -> Vec<Sentence> {
     let Some(status) = app.feed.cluster() else { return vec![(Tone::Warn, t!("notice-no-link"))] };
-    let lines = assess::in_short(&assess::concerns(status));
+    let lines = concerns::in_short(&concerns::concerns(status));
     with_verdict(app, wizard, Some(lines.first().map_or(Tone::Good, |(tone, _)| *tone)), lines)
 }
 

@@ -1,6 +1,13 @@
-use super::*;
+use serde_json::{from_value, json};
 use sfha_proto::mesh::LinkStatus;
-use sfha_proto::status::Lacking;
+use sfha_proto::status::{Lacking, Phase, VipState};
+
+use super::*;
+use crate::text::t;
+
+fn advice(status: &ClusterStatus) -> Option<String> {
+    risks(status).into_iter().map(|it| it.text).find(|it| it.contains("sfha qdevice setup"))
+}
 
 #[test]
 fn the_end_of_maintenance_and_an_outdated_node_are_reported() {
@@ -127,7 +134,7 @@ fn a_silent_quorum_device_is_a_concern_and_a_missing_one_only_advice() {
     let mut status: ClusterStatus = crate::fixtures::fixture("healthy");
     assert_eq!(advice(&status), None, "three nodes");
     status.nodes.pop();
-    assert!(advice(&status).is_some_and(|advice| advice.contains("sfha qdevice setup")));
+    assert!(advice(&status).is_some());
     assert_eq!(concerns(&status), []);
     let device = serde_json::json!({"host": "192.0.2.9", "votes": false, "problem": "unreachable", "without": ["node1"]});
     status.quorum.device = serde_json::from_value(device).unwrap();
@@ -135,4 +142,20 @@ fn a_silent_quorum_device_is_a_concern_and_a_missing_one_only_advice() {
     assert_eq!((found.len(), found[0].tone), (1, Tone::Warn), "{found:?}");
     assert!(found[0].text.contains("192.0.2.9") && found[0].text.contains("node1"), "{found:?}");
     assert_eq!(advice(&status), None);
+}
+
+#[test]
+fn a_line_that_is_too_slow_is_named_with_its_remedy() {
+    crate::text::i18n::set(crate::text::i18n::Lang::English);
+    let mut status = crate::fixtures::fixture("healthy");
+    let line = json!({"between": ["a", "c"], "round_trip_ms": 180, "profile": "lan", "fits": false,
+                      "advised_profile": "wan", "takeover_ms": 3240, "proposed_sites": [["a", "b"], ["c"]]});
+    status.latency = from_value(line.clone()).unwrap();
+    let text = risks(&status).remove(0).text;
+    assert!(text.starts_with("a and c are too far apart") && text.ends_with("sfha profile wan"), "{text}");
+    assert!(words::latency::proposed_sites(&status).unwrap().contains("2 sites: a + b, c."));
+    status.latency.as_mut().unwrap().longest.fits = true;
+    status.quorum.device = from_value(json!({"host": "q", "votes": true, "too_far": line})).unwrap();
+    let text = risks(&status).pop().unwrap().text;
+    assert!(text.starts_with("Qdevice q is too far") && text.contains("remove; sfha profile wan"), "{text}");
 }
