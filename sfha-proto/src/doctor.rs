@@ -167,6 +167,8 @@ pub enum Symptom {
     OnlyRelay,
     /// A node could not take resources over. Details: `node`, `names` (separated by commas), `obstacle`.
     NotReady,
+    /// A service has failed a drill on a node, and has not run well there since. Details: `name`, `node`.
+    DrillFailed,
     /// Another manager of addresses or clusters is running. Details: `unit`.
     ForeignManager,
     /// systemd-networkd keeps addresses that it did not configure. Details: `path`.

@@ -5,6 +5,7 @@
 
 mod addition;
 mod drill;
+mod failed_trials;
 mod precopy;
 mod restore;
 mod resume;
@@ -20,6 +21,7 @@ use sfha_proto::status::{ClusterStatus, Phase, ServiceStatus};
 use sfha_proto::{ErrorCode, Failure};
 
 pub use self::drill::plan as plan_drill;
+pub use self::failed_trials::FailedTrials;
 pub use self::restore::begin as begin_restore;
 pub use self::resume::is_run_by;
 pub use self::rolling::begin as begin_rolling;

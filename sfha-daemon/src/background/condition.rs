@@ -80,7 +80,8 @@ pub async fn report(
         without_guard =
             if leases.lacks_guard() { without_guard.saturating_add((!is_early).into()) } else { 0 };
         found.is_guard_down = without_guard >= GUARD_ROUNDS;
-        found.proofs.clone_from(&proofs.borrow());
+        found.proofs.clone_from(&proofs.borrow().by_service);
+        found.failed_drills.clone_from(&proofs.borrow().failed_drills);
         found.round_trips.clone_from(&round_trips.borrow());
         if let Some(mesh) = &mesh {
             add_paths(&mut found, &mesh.borrow());

@@ -1,19 +1,19 @@
 //! Notes when each service last ran well on this node, and forgets that once the service has another version.
+//! Also notes which services have failed a drill here since.
 
-use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use sfha_core::agreement::condition::Proof;
-use sfha_proto::drill::TrialOutcome::{CheckFailed, Failed, TimedOut};
-use sfha_proto::status::ClusterStatus;
+use sfha_core::operation::FailedTrials;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
 use crate::actuators::compose::{Project, Version, Versions};
 use crate::clock::{self, unix_now};
 use crate::engine::event_loop::CoreHandle;
+use crate::storage::paths::Paths;
 use crate::storage::remembered;
 
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -26,7 +26,11 @@ const PROVING_TIME: Duration = Duration::from_secs(10);
 /// Each renewal is written to disk, and sent to all nodes.
 const RENEWAL_S: i64 = 3600;
 
-pub type Proofs = BTreeMap<String, Proof>;
+#[derive(Default, PartialEq)]
+pub struct Proofs {
+    pub by_service: BTreeMap<String, Proof>,
+    pub failed_drills: BTreeSet<String>,
+}
 
 #[derive(Clone, Serialize, Deserialize)]
 struct Run {
@@ -40,24 +44,27 @@ struct Run {
 /// Keeps the proofs up to date until the event loop has ended. `wanted` has the versions that other nodes run.
 pub async fn keep(
     core: CoreHandle,
-    file: PathBuf,
+    paths: Paths,
     mut wanted: watch::Receiver<Versions>,
     proofs: watch::Sender<Proofs>,
 ) {
-    let mut runs: BTreeMap<String, Run> = remembered::load_aside(file.clone()).await;
+    let mut runs: BTreeMap<String, Run> = remembered::load_aside(paths.proofs()).await;
+    let mut failed: FailedTrials = remembered::load_aside(paths.failed_drills()).await;
     let (mut well_since, mut statuses) = (BTreeMap::<String, Instant>::new(), core.watch_status());
     loop {
         let (status, now) = (statuses.borrow_and_update().clone(), unix_now());
-        let state = core.state();
+        let (state, failed_before) = (core.state(), failed.clone());
+        if let Some(name) = failed.note(&status) {
+            runs.remove(name);
+            well_since.remove(name);
+        }
         runs.retain(|name, run| {
             let is_outdated = run
                 .version
                 .as_ref()
                 .zip(wanted.borrow().get(name))
                 .is_some_and(|(own, other)| !own.is_same(other));
-            state.services.get(name).is_some_and(|it| it.unit == run.unit)
-                && !is_outdated
-                && !is_refuted(&status, name)
+            state.services.get(name).is_some_and(|it| it.unit == run.unit) && !is_outdated
         });
         let well = status
             .services
@@ -84,10 +91,15 @@ pub async fn keep(
                 runs.extend(prove(&service.unit, now).await.map(|run| (name.clone(), run)));
             }
         }
-        let found =
+        failed.services.retain(|name| state.services.contains_key(name) && !runs.contains_key(name));
+        let by_service =
             runs.iter().map(|(name, it)| (name.clone(), Proof { at: it.at, lasts: it.lasts })).collect();
+        let found = Proofs { by_service, failed_drills: failed.services.clone() };
         if proofs.send_if_modified(|it| std::mem::replace(it, found) != *it) {
-            remembered::save_aside(file.clone(), runs.clone()).await;
+            remembered::save_aside(paths.proofs(), runs.clone()).await;
+        }
+        if failed != failed_before {
+            remembered::save_aside(paths.failed_drills(), failed.clone()).await;
         }
         tokio::select! {
             changed = statuses.changed() => if changed.is_err() { return },
@@ -97,16 +109,6 @@ pub async fn keep(
         // Let changes accumulate: a takeover changes the status many times.
         tokio::time::sleep(INTERVAL / 5).await;
     }
-}
-
-/// Whether a drill that is under way has found that the service fails on this node.
-fn is_refuted(status: &ClusterStatus, service: &str) -> bool {
-    let mut trials = status.operations.iter().filter(|it| !it.has_ended()).flat_map(|it| &it.trials);
-    trials.any(|it| {
-        it.node == status.node
-            && it.culprit.as_deref() == Some(service)
-            && matches!(it.outcome, Failed | CheckFailed | TimedOut)
-    })
 }
 
 /// Returns the record of a good run of this unit. For a project, it is `None` until Docker's health checks have passed.

@@ -64,6 +64,7 @@ pub fn node_files(paths: &Paths) -> Vec<NodeFile> {
         (paths.last_leases(),      0o600,  NO,   Never,   NO,   NO,   YES),
         (paths.alerts(),           0o600,  NO,   Never,   NO,   NO,   YES),
         (paths.proofs(),           0o600,  NO,   Never,   NO,   NO,   YES),
+        (paths.failed_drills(),    0o600,  NO,   Never,   NO,   NO,   YES),
         (paths.project_data(),     0o600,  NO,   Never,   NO,   NO,   YES),
         (paths.upgraded(),         0o600,  NO,   Never,   NO,   NO,   YES),
         (paths.restored(),         0o600,  NO,   Never,   NO,   NO,   YES),

@@ -96,6 +96,8 @@ impl Paths {
         alerts: lib / "alerts.json",
         /// When each service last ran well on this node.
         proofs: lib / "proofs.json",
+        /// The services that have failed a drill on this node since.
+        failed_drills: lib / "failed-drills.json",
         /// Where the Compose projects have the data that is not replicated.
         project_data: lib / "project-data.json",
         /// Earlier releases have written it. It is only deleted with the cluster.

@@ -118,6 +118,8 @@ faults! {
 
     /// A move could separate two services that share something.
     MissingTie(&'a ServiceStatus, &'a MissingTie) = "missing-tie",
+    /// A service has failed a drill on a node, and has not run well there since.
+    DrillFailed(&'a ServiceStatus, &'a str) = "drill-failed",
     SinglePoint(SinglePoint) = "single-point",
     /// A node could not take a resource over.
     NotReady(Readiness<'a>, &'a NotReady) = "not-ready",
@@ -137,6 +139,7 @@ faults! {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Remedy<'a> {
     StartService(&'a str),
+    Drill(&'a str),
     SetMtu(u32),
     InviteNode,
 }
@@ -146,6 +149,7 @@ impl<'a> Fault<'a> {
     pub fn remedy(&self) -> Option<Remedy<'a>> {
         match *self {
             Self::ServiceStopped(service) => Some(Remedy::StartService(&service.name)),
+            Self::DrillFailed(service, _) => Some(Remedy::Drill(&service.name)),
             Self::NarrowPath(_, _, mtu @ MIN_MTU..) => Some(Remedy::SetMtu(mtu)),
             Self::OnlyServer => Some(Remedy::InviteNode),
             _ => None,
@@ -157,6 +161,7 @@ impl fmt::Display for Remedy<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::StartService(name) => write!(f, "sfha service start {name}"),
+            Self::Drill(name) => write!(f, "sfha drill {name}"),
             Self::SetMtu(mtu) => write!(f, "sfha mesh set-mtu {mtu}"),
             Self::InviteNode => write!(f, "sfha mesh token"),
         }

@@ -12,8 +12,14 @@ use crate::status::{ClusterStatus, MissingVote, Phase};
 
 pub(super) fn find<'a>(status: &'a ClusterStatus, found: &mut Findings<'a>) {
     for service in &status.services {
+        let subject = &Service(service.name.clone());
         if let Some(tie) = &service.missing_tie {
-            found.warning(&Service(service.name.clone()), Fault::MissingTie(service, tie));
+            found.warning(subject, Fault::MissingTie(service, tie));
+        }
+        let is_left_out =
+            |node: &str| service.not_ready.iter().any(|it| it.node == node && it.reason.is_expected());
+        for node in service.failed_drill_on.iter().filter(|it| !is_left_out(it)) {
+            found.warning(subject, Fault::DrillFailed(service, node));
         }
     }
     takeovers(status, found);

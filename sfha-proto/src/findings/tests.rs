@@ -120,6 +120,15 @@ fn an_obstacle_is_a_warning_if_it_is_a_fault_or_leaves_no_other_node() {
 }
 
 #[test]
+fn a_failed_drill_is_a_warning_while_that_node_may_take_the_service() {
+    let excluded = json!([{"node": "node2", "reason": "excluded"}]);
+    check(&[
+        (json!({"services/0/failed_drill_on": ["node2"]}), "warning drill-failed db"),
+        (json!({"services/0/failed_drill_on": ["node2"], "services/0/not_ready": excluded}), ""),
+    ]);
+}
+
+#[test]
 fn a_remedy_is_a_command_that_the_cluster_accepts() {
     for (changes, expected) in [
         (json!({"services/0/state": "stopped", "services/0/stopped": true}), Some("sfha service start db")),

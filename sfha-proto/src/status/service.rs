@@ -95,6 +95,9 @@ pub struct ServiceStatus {
     /// out if it is offline or has no such run. While the service keeps running, the time is updated once an hour.
     #[serde(default)]
     pub proven_on: BTreeMap<String, String>,
+    /// The nodes on which it has failed a drill, and has not run well since. A node is left out while it is offline.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub failed_drill_on: Vec<String>,
     /// What it waits for before it starts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waits_for: Option<WaitsFor>,

@@ -39,6 +39,9 @@ pub struct Condition {
     /// The services that have run well on this node with their present version.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub proofs: BTreeMap<String, Proof>,
+    /// The services that have failed a drill on this node, and have not run well here since.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub failed_drills: BTreeSet<String>,
     /// The services that it holds in maintenance, and whose unit is down. The core finds them itself.
     pub stopped: BTreeSet<String>,
     /// Why OCF agents could not start their services, in their words. The core keeps them itself.

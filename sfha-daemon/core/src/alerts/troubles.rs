@@ -106,6 +106,8 @@ fn trouble(fault: &Fault<'_>, status: &ClusterStatus, met: &BTreeSet<String>) ->
         }
         Fault::AloneInConflict | Fault::PeersSilent | Fault::SinglePoint(_) | Fault::LastNode => None,
         Fault::ProviderFails(_) | Fault::StandbyUnitFailed(..) => None,
+        // The drill has sent its own alert.
+        Fault::DrillFailed(..) => None,
         // An operator has asked for these.
         Fault::RotatingSecrets(_) | Fault::Maintenance | Fault::Maintained | Fault::OperationRuns(_) => None,
         Fault::MixedVersions | Fault::Standby | Fault::FencingDryRun | Fault::ServiceStopped(_) => None,

@@ -118,10 +118,10 @@ impl Runtime {
         let (learnt, wanted) = watch::channel(compose::Versions::new());
         tasks.spawn(crate::peers::projects::follow(api.clone(), learnt));
         tasks.spawn(crate::peers::images::follow(api.clone(), wanted.clone()));
-        let (proven, proofs) = watch::channel(BTreeMap::new());
+        let (proven, proofs) = watch::channel(Default::default());
         tasks.spawn(crate::background::proofs::keep(
             core.clone(),
-            node.paths.proofs(),
+            node.paths.clone(),
             wanted.clone(),
             proven,
         ));

@@ -27,6 +27,11 @@ pub fn judge(status: &ClusterStatus) -> Vec<Observation> {
                 let found = warning(if is_relay { Symptom::OnlyRelay } else { Symptom::OnlyNode });
                 all.push(found.with("node", point.node).with("names", point.names.join(", ")));
             }
+            Fault::DrillFailed(service, node) => {
+                all.push(
+                    warning(Symptom::DrillFailed).with("name", service.name.as_str()).with("node", node),
+                );
+            }
             // Other checks of the doctor report these in more detail.
             Fault::NotReady(_, it) if it.reason == Obstacle::Provider => {}
             Fault::NotReady(_, it) if it.reason == Obstacle::NoUnit && it.node == status.node => {}

@@ -129,6 +129,9 @@ pub fn sentences(alike: &[Finding<'_>], status: &ClusterStatus) -> Vec<String> {
         }
 
         Fault::MissingTie(service, tie) => readiness::missing_tie(&service.name, tie),
+        &Fault::DrillFailed(service, node) => {
+            t!("concern-drill-failed", name = service.name.as_str(), node = node, command = command)
+        }
         Fault::SinglePoint(point) => readiness::single_point(point),
         Fault::NotReady(..) => return not_ready(alike),
         Fault::OneNode => t!("advice-one-node"),

@@ -82,6 +82,9 @@ impl View<'_> {
         let retrying = state == ServiceState::Failed
             && !stuck
             && target.is_some_and(|node| !self.ledger.has_given_up(self.state, name, node));
+        let has_failed_drill = |id: &NodeId| {
+            self.local.conditions.condition_of(self, *id).is_some_and(|it| it.failed_drills.contains(name))
+        };
         ServiceStatus {
             name: name.to_owned(),
             unit: service.unit.clone(),
@@ -119,6 +122,7 @@ impl View<'_> {
                 .keys()
                 .filter_map(|id| Some((named(*id), rfc3339(self.proof(name, *id)?.at))))
                 .collect(),
+            failed_drill_on: self.state.nodes.keys().copied().filter(has_failed_drill).map(named).collect(),
             copies: self.copy_statuses(name),
             waits_for: self.waits_for(name),
             waits_until: None,
