@@ -203,6 +203,10 @@ concern-alone-in-conflict = No service will start. If this server was restored f
 concern-disk-failed = Cannot write the cluster state on { $names }: disk full or read-only.
 concern-disk-full = Disk full on { $names }.
 concern-drill-failed = { $name } has failed a drill on { $node }. Fix the cause, then run: { $command }
+concern-uncovered = { $count ->
+        [one] { $count } container answers at the VIP { $vips }, and would stay on { $node }: { $names }. Protect it, or give it the label sfha.stays=true.
+       *[other] { $count } containers answer at the VIP { $vips }, and would stay on { $node }: { $names }. Protect them, or give them the label sfha.stays=true.
+    }
 concern-only-node = If { $node } fails, no other node can run { $names }.
 concern-only-relay = If { $node } fails, { $names } lose their only relay.
 concern-needs-line = { $node } needs the Internet to reach { $other }. Allow WireGuard on their LAN.
@@ -3239,6 +3243,9 @@ doctor-not-ready = { $node } cannot take over { $names }: { $obstacle }.
     .next = { $remedy }
 doctor-drill-failed = { $name } has failed a drill on { $node }, and has not run well there since.
     .next = Fix the cause, then run: sfha drill { $name }
+doctor-container-uncovered = The container { $name } on { $node } answers at a VIP (ports: { $ports }), but no service moves it.
+    .why = After a failover, its clients would get no answer.
+    .next = Give it a Compose file, and run “sfha protect”. If it is meant to stay, give it the label sfha.stays=true.
 doctor-endpoint-own = Endpoint of this node: { $endpoint }, one of its own addresses.
 doctor-endpoint-nat = Endpoint of this node: { $endpoint }, a router's address (NAT). It must forward UDP port { $port } to this node.
 doctor-endpoint-none = This node has no endpoint: it initiates its connections itself.

@@ -205,6 +205,10 @@ concern-alone-in-conflict = Aucun service ne démarrera. Si ce serveur vient d�
 concern-disk-failed = État du cluster non enregistré sur { $names } : disque plein ou en lecture seule.
 concern-disk-full = Disque plein sur { $names }.
 concern-drill-failed = { $name } a échoué sur { $node } lors d’un exercice. Corrigez la cause, puis lancez : { $command }
+concern-uncovered = { $count ->
+        [one] { $count } conteneur répond sur la VIP { $vips } et resterait sur { $node } : { $names }. Protégez-le, ou ajoutez-lui le label sfha.stays=true.
+       *[other] { $count } conteneurs répondent sur la VIP { $vips } et resteraient sur { $node } : { $names }. Protégez-les, ou ajoutez-leur le label sfha.stays=true.
+    }
 concern-only-node = Si { $node } tombe en panne, aucun autre nœud ne peut reprendre { $names }.
 concern-only-relay = Si { $node } tombe en panne, { $names } perdent leur seul relais.
 concern-needs-line = { $node } dépend d’Internet pour joindre { $other }. Autorisez WireGuard sur leur LAN.
@@ -3256,6 +3260,9 @@ doctor-not-ready = Reprise de { $names } impossible sur { $node } : { $obstacle
     .next = { $remedy }
 doctor-drill-failed = { $name } a échoué sur { $node } lors d’un exercice, et n’y a pas fonctionné depuis.
     .next = Corrigez la cause, puis lancez : sfha drill { $name }
+doctor-container-uncovered = Le conteneur { $name } de { $node } répond sur une VIP (ports : { $ports }), mais aucun service ne le bascule.
+    .why = Après une bascule, ses clients resteraient sans réponse.
+    .next = Donnez-lui un fichier Compose et lancez « sfha protect ». S’il doit rester sur ce nœud, ajoutez-lui le label sfha.stays=true.
 doctor-endpoint-own = Endpoint de ce nœud : { $endpoint }, une de ses adresses.
 doctor-endpoint-nat = Endpoint de ce nœud : { $endpoint }, adresse d’un routeur (NAT). Il doit rediriger le port UDP { $port } vers ce nœud.
 doctor-endpoint-none = Ce nœud n’a pas d’endpoint : c’est lui qui initie les connexions.

@@ -16,3 +16,4 @@ pub(crate) mod proofs;
 pub mod qdevice;
 pub mod shutdown;
 pub mod sysctl;
+pub(crate) mod uncovered;

@@ -169,6 +169,8 @@ pub enum Symptom {
     NotReady,
     /// A service has failed a drill on a node, and has not run well there since. Details: `name`, `node`.
     DrillFailed,
+    /// Clients can reach a container at a VIP, but no service moves it. Details: `name`, `node`, `ports`.
+    ContainerUncovered,
     /// Another manager of addresses or clusters is running. Details: `unit`.
     ForeignManager,
     /// systemd-networkd keeps addresses that it did not configure. Details: `path`.

@@ -6,11 +6,13 @@ mod next_failure;
 mod resources;
 #[cfg(test)]
 mod tests;
+mod uncovered;
 
 use schemars::JsonSchema;
 use serde::Serialize;
 
 pub use self::fault::{Fault, FindingCode, Remedy};
+pub use self::uncovered::Uncovered;
 use crate::status::ClusterStatus;
 
 #[derive(Debug, Clone, PartialEq)]
@@ -32,6 +34,7 @@ pub enum Subject {
     Vip(String),
     Service(String),
     Check(String),
+    Container(String),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
@@ -49,7 +52,7 @@ pub enum Severity {
 pub struct ListedFinding {
     pub code: FindingCode,
     pub severity: Severity,
-    /// The name of the node, resource or health check that it is about, or else that of the cluster.
+    /// The name of the node, resource, health check or container that it is about, or else that of the cluster.
     pub subject: String,
     /// A command that mends it. Absent if sfha knows of none.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -64,6 +67,7 @@ pub fn findings(status: &ClusterStatus) -> Vec<Finding<'_>> {
     resources::find(status, &mut found);
     cluster::find_others(status, &mut found);
     next_failure::find(status, &mut found);
+    uncovered::find(status, &mut found);
     found.0
 }
 
@@ -80,7 +84,11 @@ pub fn listed(status: &ClusterStatus) -> Vec<ListedFinding> {
     for Finding { subject, fault, severity, .. } in findings(status) {
         let subject = match subject {
             Subject::Cluster | Subject::Mesh | Subject::Fencing => status.cluster.clone(),
-            Subject::Node(name) | Subject::Vip(name) | Subject::Service(name) | Subject::Check(name) => name,
+            Subject::Node(name)
+            | Subject::Vip(name)
+            | Subject::Service(name)
+            | Subject::Check(name)
+            | Subject::Container(name) => name,
         };
         let remedy = fault.remedy().map(|it| it.to_string());
         let finding = ListedFinding { code: fault.code(), severity, subject, remedy };

@@ -1,6 +1,7 @@
 //! Status of the cluster as seen by one node.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -245,7 +246,14 @@ pub struct NodeStatus {
     /// lose them if its line to the Internet failed. Absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub needs_line_for: Vec<String>,
+    /// The containers that run on this node outside any service, each with the addresses on which it publishes ports,
+    /// except the loopback. Absent if there are none.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub uncovered_containers: PublishedPorts,
 }
+
+/// By the name of their container.
+pub type PublishedPorts = BTreeMap<String, BTreeSet<SocketAddr>>;
 
 impl NodeStatus {
     /// Whether the cluster may currently give resources to this node.

@@ -7,7 +7,7 @@ use std::time::Duration;
 use nix::sys::statvfs::{FsFlags, statvfs};
 use sfha_core::agreement::condition::Condition;
 use sfha_proto::mesh::{MeshStatus, PeerState};
-use sfha_proto::status::{DiskFault, ServiceState, ServiceStatus};
+use sfha_proto::status::{DiskFault, PublishedPorts, ServiceState, ServiceStatus};
 use tokio::sync::watch;
 use tracing::info;
 
@@ -28,16 +28,18 @@ const GUARD_ROUNDS: u32 = 4;
 /// A disk is full with less than this, or than a hundredth of its size.
 const FULL_BYTES: u64 = 16 << 20;
 
+/// What other tasks find out about this node.
+pub struct Sources {
+    pub projects: watch::Receiver<Findings>,
+    pub proofs: watch::Receiver<super::proofs::Proofs>,
+    pub uncovered: watch::Receiver<PublishedPorts>,
+    pub round_trips: watch::Receiver<RoundTrips>,
+    pub mesh: Option<watch::Receiver<Arc<MeshStatus>>>,
+}
+
 /// `folder` has the state.
-pub async fn report(
-    core: CoreHandle,
-    leases: Leases,
-    mut projects: watch::Receiver<Findings>,
-    proofs: watch::Receiver<super::proofs::Proofs>,
-    round_trips: watch::Receiver<RoundTrips>,
-    folder: PathBuf,
-    mesh: Option<watch::Receiver<Arc<MeshStatus>>>,
-) {
+pub async fn report(core: CoreHandle, leases: Leases, folder: PathBuf, sources: Sources) {
+    let Sources { mut projects, proofs, uncovered, round_trips, mesh } = sources;
     let (mut reported, mut without_guard) = (Condition::default(), 0_u32);
     for round in (0..DISK_ROUNDS).cycle() {
         // An operator may move a project right after its restart with a new version.
@@ -82,6 +84,7 @@ pub async fn report(
         found.is_guard_down = without_guard >= GUARD_ROUNDS;
         found.proofs.clone_from(&proofs.borrow().by_service);
         found.failed_drills.clone_from(&proofs.borrow().failed_drills);
+        found.uncovered_containers.clone_from(&uncovered.borrow());
         found.round_trips.clone_from(&round_trips.borrow());
         if let Some(mesh) = &mesh {
             add_paths(&mut found, &mesh.borrow());

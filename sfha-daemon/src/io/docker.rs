@@ -1,7 +1,7 @@
 //! The few calls to the Docker Engine API that sfha needs. A client's process would cost far more at each check.
 
 use std::io;
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::Path;
 use std::time::Duration;
 
@@ -261,10 +261,9 @@ pub async fn containers_of_all_projects() -> io::Result<Vec<Container>> {
 
 /// The names of the running containers that neither Compose nor sfha has started.
 pub async fn containers_without_project() -> io::Result<Vec<String>> {
-    let all = get::<Vec<Value>>("/containers/json").await?.unwrap_or_default();
-    let others =
-        all.iter().filter(|it| [FOLDER_LABEL, KEEPER_MARK].iter().all(|label| it["Labels"][label].is_null()));
-    Ok(others.filter_map(|it| Some(it["Names"][0].as_str()?.trim_start_matches('/').to_owned())).collect())
+    let all = list_of_running().await?;
+    let others = all.iter().filter(|it| it.folder().is_empty() && it.label(KEEPER_MARK).is_empty());
+    Ok(others.map(|it| it.name().to_owned()).collect())
 }
 
 /// No containers where Docker is stopped or not installed. One that hangs stays an error.
@@ -286,15 +285,43 @@ pub struct Listed {
     pub image_id: String,
     labels: std::collections::BTreeMap<String, String>,
     state: String,
+    names: Option<Vec<String>>,
+    ports: Option<Vec<Port>>,
+}
+
+/// A port that is only exposed has neither field.
+#[derive(Deserialize)]
+struct Port {
+    #[serde(rename = "IP")]
+    address: Option<String>,
+    #[serde(rename = "PublicPort")]
+    number: Option<u16>,
 }
 
 impl Listed {
+    /// The names that legacy links add have a second slash.
+    pub fn name(&self) -> &str {
+        let mut names = self.names.iter().flatten().map(|it| it.trim_start_matches('/'));
+        names.find(|it| !it.contains('/')).unwrap_or(&self.id)
+    }
+
+    pub fn label(&self, name: &str) -> &str {
+        self.labels.get(name).map_or("", String::as_str)
+    }
+
+    /// Its TCP and UDP ports on this node.
+    pub fn published(&self) -> impl Iterator<Item = SocketAddr> {
+        let socket =
+            |it: &Port| Some(SocketAddr::new(it.address.as_ref()?.parse::<IpAddr>().ok()?, it.number?));
+        self.ports.iter().flatten().filter_map(socket)
+    }
+
     pub fn service(&self) -> &str {
-        self.labels.get(SERVICE_LABEL).map_or("", String::as_str)
+        self.label(SERVICE_LABEL)
     }
 
     pub fn folder(&self) -> &str {
-        self.labels.get(FOLDER_LABEL).map_or("", String::as_str)
+        self.label(FOLDER_LABEL)
     }
 
     pub fn is_running(&self) -> bool {
@@ -347,7 +374,11 @@ async fn labelled(label: String) -> io::Result<Vec<Container>> {
 
 /// With or without a project.
 pub async fn running_containers() -> io::Result<Vec<Container>> {
-    inspected(get("/containers/json").await?.unwrap_or_default()).await
+    inspected(list_of_running().await?).await
+}
+
+pub async fn list_of_running() -> io::Result<Vec<Listed>> {
+    Ok(get("/containers/json").await?.unwrap_or_default())
 }
 
 async fn inspected(listed: Vec<Listed>) -> io::Result<Vec<Container>> {

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use super::Uncovered;
 use crate::alert::AlertStatus;
 use crate::mesh::{LinkStatus, MIN_MTU};
 use crate::operation::OperationStatus;
@@ -120,6 +121,8 @@ faults! {
     MissingTie(&'a ServiceStatus, &'a MissingTie) = "missing-tie",
     /// A service has failed a drill on a node, and has not run well there since.
     DrillFailed(&'a ServiceStatus, &'a str) = "drill-failed",
+    /// Clients can reach a container at a VIP, but no service moves the container with that VIP.
+    ContainerUncovered(Uncovered<'a>) = "container-uncovered",
     SinglePoint(SinglePoint) = "single-point",
     /// A node could not take a resource over.
     NotReady(Readiness<'a>, &'a NotReady) = "not-ready",

@@ -129,6 +129,43 @@ fn a_failed_drill_is_a_warning_while_that_node_may_take_the_service() {
 }
 
 #[test]
+fn a_container_is_a_warning_if_a_move_takes_its_port_from_the_clients_of_a_vip() {
+    const WARNING: &str = "warning container-uncovered app";
+    let on = |nodes: &[usize], socket: &str| {
+        Value::from_iter(
+            nodes.iter().map(|it| (format!("nodes/{it}/uncovered_containers"), json!({"app": [socket]}))),
+        )
+    };
+    let with = |mut changes: Value, path: &str, value: Value| {
+        changes[path] = value;
+        changes
+    };
+    check(&[
+        (on(&[0], "0.0.0.0:80"), WARNING),
+        (on(&[0], "[::]:80"), WARNING),
+        (on(&[0], "10.0.0.9:80"), WARNING),
+        (on(&[0], "10.0.0.1:80"), ""),
+        (on(&[1], "0.0.0.0:80"), ""),
+        (on(&[0, 1], "0.0.0.0:80"), WARNING),
+        (on(&[0, 1, 2], "0.0.0.0:80"), ""),
+        (
+            with(on(&[0, 1], "0.0.0.0:80"), "nodes/2/uncovered_containers", json!({"app": ["0.0.0.0:81"]})),
+            WARNING,
+        ),
+        (with(on(&[0, 1], "0.0.0.0:80"), "nodes/2/witness", json!(true)), ""),
+        (
+            with(
+                on(&[0, 1], "0.0.0.0:80"),
+                "vips/0/not_ready",
+                json!([{"node": "node3", "reason": "excluded"}]),
+            ),
+            "",
+        ),
+        (with(on(&[0], "0.0.0.0:80"), "vips", json!([])), ""),
+    ]);
+}
+
+#[test]
 fn a_remedy_is_a_command_that_the_cluster_accepts() {
     for (changes, expected) in [
         (json!({"services/0/state": "stopped", "services/0/stopped": true}), Some("sfha service start db")),

@@ -5,6 +5,7 @@ use sfha_proto::history::{History, HistoryParams};
 use sfha_proto::message::method;
 
 use super::{CHANGE_TIMEOUT, READ_TIMEOUT, Session, operation};
+use crate::model::concerns;
 use crate::text::problem::Problem;
 use crate::text::words::{self, Sentence};
 
@@ -13,7 +14,9 @@ pub async fn plan(session: &Session, params: &DrillParams) -> Result<(DrillRepor
     let plan: DrillReport = session.call(method::OPERATION_DRILL, &params, READ_TIMEOUT).await?;
     let recent = HistoryParams { limit: Some(1000), ..HistoryParams::default() };
     let history: Option<History> = session.call(method::HISTORY, &recent, READ_TIMEOUT).await.ok();
-    let lines = words::drill::plan(&plan.trials, &history.map(|it| it.events).unwrap_or_default());
+    let mut lines = words::drill::plan(&plan.trials, &history.map(|it| it.events).unwrap_or_default());
+    let moves = |name: &str| plan.trials.iter().flat_map(|it| &it.resources).any(|it| it == name);
+    lines.extend(session.status().await.iter().flat_map(|status| concerns::left_behind(status, moves)));
     Ok((plan, lines))
 }
 

@@ -6,7 +6,7 @@ use sfha_proto::findings::{Fault, Finding, Severity, Subject, findings};
 use sfha_proto::status::ClusterStatus;
 
 use super::repeats;
-use crate::text::words::{self, Tone};
+use crate::text::words::{self, Sentence, Tone};
 
 /// One sentence about one or several findings.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -56,8 +56,14 @@ pub fn concerns_and_risks(status: &ClusterStatus) -> Vec<Concern> {
     concerns(status).into_iter().chain(risks).collect()
 }
 
+/// Names the containers that stay behind when the resources for which `moves` is true leave their node.
+pub fn left_behind(status: &ClusterStatus, moves: impl Fn(&str) -> bool) -> Vec<Sentence> {
+    let stays = |it: &Finding<'_>| matches!(&it.fault, Fault::ContainerUncovered(it) if it.vips.iter().any(|it| moves(it)));
+    in_short(&selected(status, stays))
+}
+
 /// Shortens the concerns for a human reader: what many services have in common takes one line.
-pub fn in_short(concerns: &[Concern]) -> Vec<(Tone, String)> {
+pub fn in_short(concerns: &[Concern]) -> Vec<Sentence> {
     repeats::folded(concerns.iter().map(|it| match &it.subject {
         Subject::Service(name) => (Some(name.as_str()), it.tone, it.text.clone()),
         _ => (None, it.tone, it.text.clone()),

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use sfha_proto::readiness::{MissingTie, Obstacle};
-use sfha_proto::status::{ContainerProblem, DiskFault};
+use sfha_proto::status::{ContainerProblem, DiskFault, PublishedPorts};
 
 /// It goes into the status; only its [`Weakness`] counts in placement. The default is a node on which all is well.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -36,6 +36,9 @@ pub struct Condition {
     /// The Compose projects of which the owner has stopped a container, or has just started one.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub with_owner: BTreeSet<String>,
+    /// The containers that publish ports, and that no service covers.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub uncovered_containers: PublishedPorts,
     /// The services that have run well on this node with their present version.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub proofs: BTreeMap<String, Proof>,

@@ -106,6 +106,8 @@ fn trouble(fault: &Fault<'_>, status: &ClusterStatus, met: &BTreeSet<String>) ->
         }
         Fault::AloneInConflict | Fault::PeersSilent | Fault::SinglePoint(_) | Fault::LastNode => None,
         Fault::ProviderFails(_) | Fault::StandbyUnitFailed(..) => None,
+        // This one ends when the VIP moves away, which an alert would report as a repair.
+        Fault::ContainerUncovered(_) => None,
         // The drill has sent its own alert.
         Fault::DrillFailed(..) => None,
         // An operator has asked for these.

@@ -132,15 +132,10 @@ impl Runtime {
         tasks.spawn(compose::watch_projects(core.watch_state(), wanted, books, found));
         let (measured, round_trips) = watch::channel(BTreeMap::new());
         tasks.spawn(latency::follow(core.clone(), measured));
-        tasks.spawn(condition::report(
-            core.clone(),
-            leases,
-            projects,
-            proofs,
-            round_trips,
-            node.paths.lib().to_owned(),
-            mesh.clone(),
-        ));
+        let (listed, uncovered) = watch::channel(BTreeMap::new());
+        tasks.spawn(crate::background::uncovered::follow(core.clone(), systemd.clone(), listed));
+        let sources = condition::Sources { projects, proofs, uncovered, round_trips, mesh: mesh.clone() };
+        tasks.spawn(condition::report(core.clone(), leases, node.paths.lib().to_owned(), sources));
         // Not one of the tasks that a shutdown aborts: it ends after the event loop's last event.
         tokio::spawn(follower.run(mesh, links.clone()));
         info!(cluster = node.state.cluster, node = node.config.node.name, id = node.me, "running");

@@ -32,6 +32,11 @@ pub fn judge(status: &ClusterStatus) -> Vec<Observation> {
                     warning(Symptom::DrillFailed).with("name", service.name.as_str()).with("node", node),
                 );
             }
+            Fault::ContainerUncovered(it) => {
+                let found =
+                    warning(Symptom::ContainerUncovered).with("name", it.container).with("node", it.node);
+                all.push(found.with("ports", it.port_list()));
+            }
             // Other checks of the doctor report these in more detail.
             Fault::NotReady(_, it) if it.reason == Obstacle::Provider => {}
             Fault::NotReady(_, it) if it.reason == Obstacle::NoUnit && it.node == status.node => {}

@@ -16,6 +16,7 @@ use crate::cli::Global;
 use crate::jobs::start::PROGRESS_DELAY;
 use crate::jobs::watch::{Look, Verdict};
 use crate::jobs::{MOVE_TIMEOUT, copies};
+use crate::model::concerns;
 use crate::text::paint::{self, Paint};
 use crate::text::problem::Problem;
 use crate::text::{t, words};
@@ -30,6 +31,8 @@ pub async fn failover(global: &Global, params: FailoverParams) -> Result<(), Pro
     if ask::asks(global) {
         confirm(global, &params).await?;
     }
+    // Once a VIP has moved, the status no longer names what has stayed behind.
+    let before = status(global).await.ok();
     let begun = Instant::now();
     let (outcome, takeovers) = explained(global, move_when_caught_up(global, &params)).await;
     let mut done: FailoverDone = match outcome {
@@ -54,6 +57,10 @@ pub async fn failover(global: &Global, params: FailoverParams) -> Result<(), Pro
     if !super::carriers::routed(global, &names).await?.is_empty() {
         done.elapsed_ms += u64::try_from(accepted.elapsed().as_millis()).unwrap_or_default();
     }
+    before
+        .iter()
+        .flat_map(|it| concerns::left_behind(it, |name| names.contains(&name)))
+        .for_each(super::note);
     show(global, &done, |done, paint| {
         let lines = words::moved(done, |names| names.join(", "));
         lines.into_iter().map(|line| format!("{} {line}\n", paint.mark(words::Tone::Good))).collect()
@@ -201,6 +208,8 @@ async fn confirm(global: &Global, params: &FailoverParams) -> Result<(), Problem
                 step.changes.iter().flat_map(|change| &change.to).any(|to| it.nodes.contains(&to.as_str()))
             });
             hindered.iter().for_each(|it| super::note(it.advice()));
+            let moves = |name: &str| step.changes.iter().any(|it| it.name == name);
+            status.iter().flat_map(|it| concerns::left_behind(it, moves)).for_each(super::note);
         }
         Err(problem) => paint::err(&t!("plan-unknown", why = problem.message)),
     }

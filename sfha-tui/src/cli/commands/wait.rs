@@ -58,8 +58,9 @@ fn awaits_check(status: &ClusterStatus) -> bool {
 fn concerns(status: &ClusterStatus, mixed_versions: bool) -> Vec<String> {
     let is_awaited = |finding: &Finding<'_>| match finding.fault {
         Fault::MixedVersions => !mixed_versions,
-        // Only the operator can settle this, and scripts that add such a project or upgrade its nodes have to go on.
+        // Only the operator can settle these, and scripts that add such a project or upgrade its nodes have to go on.
         Fault::NotReady(_, it) if it.reason == Obstacle::LocalData => false,
+        Fault::ContainerUncovered(_) => false,
         _ => finding.severity > Severity::Info,
     };
     concerns::selected(status, is_awaited).into_iter().map(|concern| concern.text).collect()

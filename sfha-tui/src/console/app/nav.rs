@@ -80,7 +80,7 @@ impl Item {
     /// `None` if a finding is about no single item.
     pub fn of(subject: Subject) -> Option<Self> {
         match subject {
-            Subject::Cluster | Subject::Mesh | Subject::Fencing => None,
+            Subject::Cluster | Subject::Mesh | Subject::Fencing | Subject::Container(_) => None,
             Subject::Node(name) => Some(Self::Node(name)),
             Subject::Vip(name) => Some(Self::Vip(name)),
             Subject::Service(name) => Some(Self::Service(name)),

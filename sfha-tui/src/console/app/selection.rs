@@ -51,7 +51,7 @@ impl App {
         let subject = concerns.into_iter().nth(line).map(|concern| concern.subject);
         let view = match subject {
             None => self.nav.view,
-            Some(Subject::Cluster | Subject::Node(_)) => View::Nodes,
+            Some(Subject::Cluster | Subject::Node(_) | Subject::Container(_)) => View::Nodes,
             Some(Subject::Mesh) => View::Mesh,
             Some(Subject::Fencing) => View::Fencing,
             Some(Subject::Vip(_) | Subject::Service(_) | Subject::Check(_)) => View::Resources,

@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
-use sfha_proto::findings::{Fault, Finding, Subject};
+use sfha_proto::findings::{Fault, Finding, Subject, Uncovered};
 use sfha_proto::status::{ClusterStatus, ServiceStatus, VipStatus};
 
 use super::{alerts, carrier, copies, latency, operations, readiness, remains, safety, waiting};
+use crate::text::escape::visible;
 use crate::text::{format, t};
 
 /// Whether two findings share their sentences, as those about several offline nodes do.
@@ -15,6 +16,7 @@ pub fn are_told_together(one: &Finding<'_>, other: &Finding<'_>) -> bool {
         (Fault::CopyWarns(_, _, a), Fault::CopyWarns(_, _, b)) => one.subject == other.subject && a == b,
         (Fault::Cloned(_) | Fault::SteppedOut(_) | Fault::SinglePoint(_), _) => one == other,
         (Fault::NotReady(..), Fault::NotReady(..)) => true,
+        (Fault::ContainerUncovered(a), Fault::ContainerUncovered(b)) => a.vips == b.vips,
         (a, b) if matches!(one.subject, Subject::Node(_)) => a.code() == b.code(),
         _ => one == other,
     }
@@ -132,6 +134,7 @@ pub fn sentences(alike: &[Finding<'_>], status: &ClusterStatus) -> Vec<String> {
         &Fault::DrillFailed(service, node) => {
             t!("concern-drill-failed", name = service.name.as_str(), node = node, command = command)
         }
+        Fault::ContainerUncovered(first) => uncovered(first, alike),
         Fault::SinglePoint(point) => readiness::single_point(point),
         Fault::NotReady(..) => return not_ready(alike),
         Fault::OneNode => t!("advice-one-node"),
@@ -193,4 +196,13 @@ fn not_ready(alike: &[Finding<'_>]) -> Vec<String> {
         _ => None,
     });
     readiness::shortened(&readiness::grouped(obstacles)).iter().map(readiness::Hindered::text).collect()
+}
+
+fn uncovered(first: &Uncovered<'_>, alike: &[Finding<'_>]) -> String {
+    let each = alike.iter().filter_map(|it| match &it.fault {
+        Fault::ContainerUncovered(it) => Some(format!("{} ({})", visible(it.container), it.port_list())),
+        _ => None,
+    });
+    let (names, vips) = (Vec::from_iter(each).join(", "), list(first.vips.iter().copied()));
+    t!("concern-uncovered", count = alike.len(), names = names, vips = vips, node = first.node)
 }

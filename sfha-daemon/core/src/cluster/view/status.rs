@@ -47,6 +47,7 @@ impl View<'_> {
             relayed: condition(id).map(|it| it.relayed.clone()).unwrap_or_default(),
             narrow_paths: condition(id).map(|it| it.narrow_paths.clone()).unwrap_or_default(),
             needs_line_for: condition(id).map(|it| it.needs_line_for.clone()).unwrap_or_default(),
+            uncovered_containers: condition(id).map(|it| it.uncovered_containers.clone()).unwrap_or_default(),
             cloned: self.membership.stepping_out.is_cloned(*id),
             // A member that agrees has applied the same commands as this node.
             state: reported(id).map(|own| if agree { version.clone() } else { own.state.clone() }),

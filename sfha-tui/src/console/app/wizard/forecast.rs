@@ -12,6 +12,7 @@ use super::{App, Sentence, Stage, Wizard};
 use crate::client::ClientError;
 use crate::console::app::Link;
 use crate::console::app::wizard::run::Purpose;
+use crate::model::concerns;
 use crate::text::problem::Problem;
 use crate::text::words::Tone;
 use crate::text::{format, t};
@@ -143,6 +144,8 @@ impl App {
         if lines.is_empty() {
             lines.push((Tone::Plain, (operation.nothing_moves)()));
         }
+        let moves = |name: &str| step.changes.iter().any(|it| it.name == name && it.to.is_some());
+        lines.extend(self.feed.status.iter().flat_map(|status| concerns::left_behind(status, moves)));
         let was_quorate = self.feed.status.as_ref().is_some_and(|status| status.quorum.quorate);
         match &step.after.leader {
             Some(leader) if step.leader_before.as_ref().is_some_and(|before| before != leader) => {
