@@ -4105,6 +4105,9 @@ alert-moved = The cluster has moved { $names } from { $from } to { $to }.{ $time
         [no-value] {""}
        *[other] {" "}Their longest interruption was { $time }.
     }
+alert-outage-title = Resolved: outage of the whole cluster
+alert-outage = All nodes were down, and have booted again. The outage has lasted up to { $lasted } (last sign of life: { $time }).
+alert-do-outage = Check the power supply of the nodes.
 alert-do-quorum = Check whether the other nodes run, and the network between them.
 alert-do-node = Check the power and the network of { $node }, and that sfha runs there. It rejoins by itself.
 alert-do-returned = { $node } is back already. Look for the cause in its journal.

@@ -4123,6 +4123,9 @@ alert-moved = Le cluster a basculé { $names } de { $from } vers { $to }.{ $time
         [no-value] {""}
        *[other] {" "}Leur plus longue interruption a duré { $time }.
     }
+alert-outage-title = Résolu : panne de tout le cluster
+alert-outage = Tous les nœuds étaient arrêtés et ont redémarré. La panne a duré au plus { $lasted } (dernier signe de vie : { $time }).
+alert-do-outage = Vérifiez l’alimentation électrique des nœuds.
 alert-do-quorum = Vérifiez que les autres nœuds tournent, ainsi que le réseau qui les relie.
 alert-do-node = Vérifiez l’alimentation et le réseau de { $node }, et que sfha y tourne. Il reviendra de lui-même dans le cluster.
 alert-do-returned = { $node } est déjà revenu. Cherchez la cause dans son journal.

@@ -150,6 +150,9 @@ pub struct Notice {
     /// When the incident began, as Unix time in seconds. `ended` has the same unit.
     pub began: i64,
     pub ended: Option<i64>,
+    /// All nodes were down. `began` is when one of them was last known to run.
+    #[serde(default)]
+    pub is_outage: bool,
     pub status: ClusterStatus,
     /// The events of the history since shortly before the incident began.
     pub events: Vec<HistoryEvent>,

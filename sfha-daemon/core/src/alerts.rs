@@ -6,10 +6,12 @@
 
 mod attempts;
 mod book;
+mod outage;
 mod tracker;
 mod troubles;
 
 pub use self::attempts::{Attempts, Progress};
 pub use self::book::{Book, Incident, Message, Waiting};
+pub use self::outage::Comeback;
 pub use self::tracker::{Step, Tracker, rank};
 pub use self::troubles::cause_of_move;

@@ -1,6 +1,7 @@
 //! Keeps this node's [book of incidents](sfha_core::alerts), together with the other nodes.
 
 mod delivery;
+mod outage;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -71,11 +72,12 @@ impl Alerts {
             let mut states = self.core.watch_state();
             while states.wait_for(|it| !it.alerts.targets.is_empty()).await.is_ok() {
                 tokio::select! {
-                    _ = async { tokio::join!(self.track(), self.keep_merging(), self.deliver()) } => {}
+                    _ = async { tokio::join!(self.track(), self.keep_merging(), self.deliver(), self.watch_for_outage()) } => {}
                     _ = states.wait_for(|it| it.alerts.targets.is_empty()) => {}
                 }
                 if self.core.state().alerts.targets.is_empty() {
                     self.change(|book| *book = Book::default());
+                    self.forget_last_sign().await;
                 } else {
                     return;
                 }
@@ -229,27 +231,41 @@ impl Alerts {
         began: i64,
         ended: Option<i64>,
     ) -> Message {
+        self.describe(self.notice(occasion, troubles, began, ended)).await
+    }
+
+    fn notice(
+        &self,
+        occasion: Occasion,
+        troubles: &BTreeSet<Trouble>,
+        began: i64,
+        ended: Option<i64>,
+    ) -> Notice {
         let asked = HistoryParams {
             limit: Some(MAX_EVENTS),
             since_ms: Some((began - CAUSE_AGE) * 1000),
             ..HistoryParams::default()
         };
         let (language, events) = (self.core.state().alerts.language, self.history.answer(&asked).events);
-        let notice = Notice {
+        Notice {
             occasion,
             language,
             troubles: troubles.clone(),
             began,
             ended,
+            is_outage: false,
             status: self.status(),
             events,
-        };
+        }
+    }
+
+    async fn describe(&self, notice: Notice) -> Message {
         let document = serde_json::to_vec(&notice).unwrap_or_default();
         let whole =
             timeout(DESCRIBE_TIMEOUT, describe(&["--alert"], &document)).await.ok().flatten().unwrap_or_else(
                 || {
                     warn!("`sfha describe` has failed, so the alert only has codes");
-                    format!("[{}] {occasion:?}\n{troubles:?}", notice.status.cluster)
+                    format!("[{}] {:?}\n{:?}", notice.status.cluster, notice.occasion, notice.troubles)
                 },
             );
         let (title, text) = whole.split_once('\n').unwrap_or((&whole, &whole));

@@ -28,6 +28,7 @@ pub fn write(notice: &Notice) -> String {
         format::moment(began, Timestamp::UNIX_EPOCH, &zone),
         zone.to_offset_info(began).abbreviation()
     );
+    let lasted = format::age(notice.ended.unwrap_or(notice.began) - notice.began);
     let (title, first, last) = match notice.occasion {
         Occasion::Test => {
             return format!(
@@ -39,8 +40,12 @@ pub fn write(notice: &Notice) -> String {
         Occasion::Begin => {
             (t!("alert-begin-title", what = what), t!("alert-began", time = time), remedies(notice))
         }
+        Occasion::End if notice.is_outage => (
+            t!("alert-outage-title"),
+            t!("alert-outage", time = time, lasted = lasted),
+            vec![t!("alert-do-outage")],
+        ),
         Occasion::End => {
-            let lasted = format::age(notice.ended.unwrap_or(notice.began) - notice.began);
             (t!("alert-end-title", what = what), t!("alert-lasted", time = time, lasted = lasted), Vec::new())
         }
     };

@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use sfha_proto::alert::{Occasion, Trouble};
-use sfha_proto::status::CheckError;
+use sfha_proto::status::{CheckError, ClusterStatus};
 
 use super::attempts::{Attempts, Progress};
+use super::outage::{self, Comeback};
 
 /// A message is retried for this long, in seconds.
 const DAY: i64 = 86_400;
@@ -20,6 +21,9 @@ pub struct Book {
     pub incidents: BTreeMap<String, Incident>,
     /// For each target: how often the outcome of sending to it has changed, and the error of the last attempt.
     outcomes: BTreeMap<String, (u64, Option<CheckError>)>,
+    /// The last return of each node after a boot.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    comebacks: BTreeMap<String, Comeback>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -82,6 +86,11 @@ impl Incident {
     }
 }
 
+/// All nodes give an outage the same id, so that it stays one incident.
+fn outage_id(began: i64) -> String {
+    format!("{began}-outage")
+}
+
 impl Book {
     pub fn open_troubles(&self) -> impl Iterator<Item = &Trouble> {
         self.incidents.values().flat_map(|it| &it.open)
@@ -107,6 +116,28 @@ impl Book {
         );
     }
 
+    pub fn note_comeback(&mut self, node: String, comeback: Comeback) {
+        self.comebacks.entry(node).and_modify(|it| *it = comeback.max(*it)).or_insert(comeback);
+    }
+
+    /// Returns when the whole cluster went down before this `status`, unless a node has already written that incident.
+    #[must_use]
+    pub fn untold_outage(&self, status: &ClusterStatus) -> Option<i64> {
+        outage::began(status, &self.comebacks)
+            .filter(|began| !self.incidents.contains_key(&outage_id(*began)))
+    }
+
+    /// Adds an outage of the whole cluster. It is a loss of quorum that is already over, and so only has its last message.
+    pub fn add_outage(&mut self, began: i64, message: Message) {
+        let (troubles, messages) = ([Trouble::Quorum].into(), [(Occasion::End, message)].into());
+        self.incidents.entry(outage_id(began)).or_insert(Incident {
+            began,
+            troubles,
+            open: BTreeSet::new(),
+            messages,
+        });
+    }
+
     pub fn clear(&mut self, id: &str, over: &BTreeSet<Trouble>, end: Option<Message>) {
         let Some(incident) = self.incidents.get_mut(id) else { return };
         incident.open = &incident.open - over;
@@ -122,6 +153,9 @@ impl Book {
             for (occasion, theirs) in theirs.messages {
                 own.messages.entry(occasion).and_modify(|it| it.merge(&theirs)).or_insert(theirs);
             }
+        }
+        for (node, comeback) in other.comebacks {
+            self.note_comeback(node, comeback);
         }
         for (target, theirs) in other.outcomes {
             let own = self.outcomes.entry(target).or_default();

@@ -125,7 +125,7 @@ fn trouble(fault: &Fault<'_>, status: &ClusterStatus, met: &BTreeSet<String>) ->
 }
 
 /// Whether an operator has prepared the cluster for the absence of that node.
-fn is_planned(status: &ClusterStatus, node: &str) -> bool {
+pub(super) fn is_planned(status: &ClusterStatus, node: &str) -> bool {
     status.maintenance || status.nodes.iter().any(|it| it.name == node && it.standby)
 }
 

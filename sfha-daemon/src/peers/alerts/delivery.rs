@@ -226,7 +226,7 @@ impl Alerts {
     }
 }
 
-async fn wait_while(limit: Duration, condition: impl Fn() -> bool) {
+pub(super) async fn wait_while(limit: Duration, condition: impl Fn() -> bool) {
     let until = tokio::time::Instant::now() + limit;
     while tokio::time::Instant::now() < until && condition() {
         clock::pause(INTERVAL).await;

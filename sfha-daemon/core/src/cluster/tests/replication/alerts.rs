@@ -1,11 +1,12 @@
 //! Incidents on real cores. A service with a volume runs on node 2, and one target gets the messages.
 
 use sfha_proto::alert::Occasion;
+use sfha_proto::status::ClusterStatus;
 
 use super::volumes::application;
 use super::*;
 use crate::agreement::condition::Condition;
-use crate::alerts::{self, Book, Message, Tracker};
+use crate::alerts::{self, Book, Comeback, Message, Tracker};
 
 const TARGET: &str = "ops";
 
@@ -186,4 +187,50 @@ fn a_message_that_has_waited_is_sent_by_one_node() {
     scene.run(600);
     scene.senders = vec![1, 2];
     assert_eq!(scene.run(10), "+Node(n3)");
+}
+
+#[test]
+fn the_cluster_was_down_if_no_member_had_quorum_before_the_others_came_back() {
+    // For each node, the epoch of its last comeback. It was last seen at 100 times its number.
+    let outage = |epochs: [Option<u64>; 3], edit: fn(&mut ClusterStatus)| {
+        let (mut status, mut book) = (Scene::new().lab.nodes[&1].status(), Book::default());
+        edit(&mut status);
+        for (node, epoch) in (1..).zip(epochs) {
+            let mut own = Book::default();
+            epoch.into_iter().for_each(|epoch| {
+                own.note_comeback(format!("n{node}"), Comeback { epoch, last_seen: 100 * node })
+            });
+            book.merge(own);
+        }
+        book.untold_outage(&status)
+    };
+    assert_eq!(outage([Some(9); 3], |_| {}), Some(300), "all have booted together");
+    assert_eq!(outage([Some(9), Some(9), Some(10)], |_| {}), Some(300), "one has noticed its quorum later");
+    assert_eq!(
+        outage([Some(9), Some(9), None], |it| it.nodes[2].daemon = false),
+        Some(200),
+        "one is still off"
+    );
+    assert_eq!(outage([Some(9), Some(7), Some(5)], |_| {}), None, "they have booted one after the other");
+    assert_eq!(outage([Some(9), Some(9), None], |_| {}), None, "one has not booted, or runs 0.5.0");
+    assert_eq!(outage([None; 3], |_| {}), None, "only the daemons have restarted");
+    assert_eq!(outage([Some(9); 3], |it| it.maintenance = true), None, "the outage was planned");
+}
+
+#[test]
+fn an_outage_is_one_message_even_if_two_nodes_write_it() {
+    let (status, mut books) = (Scene::new().lab.nodes[&1].status(), [Book::default(), Book::default()]);
+    for (book, written) in books.iter_mut().zip([500, 501]) {
+        (1..=3)
+            .for_each(|node| book.note_comeback(format!("n{node}"), Comeback { epoch: 9, last_seen: 100 }));
+        let began = book.untold_outage(&status).unwrap();
+        book.add_outage(began, Message { written, pending: [TARGET.into()].into(), ..Message::default() });
+    }
+    let [mut book, other] = books;
+    book.merge(other);
+    let waiting = Vec::from_iter(book.waiting(TARGET, 600).into_iter().map(|it| it.occasion));
+    assert_eq!(
+        (waiting, book.untold_outage(&status), book.open_troubles().count()),
+        (vec![Occasion::End], None, 0)
+    );
 }

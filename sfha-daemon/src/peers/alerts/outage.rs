@@ -1,0 +1,72 @@
+//! Keeps this node's last sign of life on its disk, and reports an outage of the whole cluster once it is over.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use sfha_core::alerts::{Comeback, rank};
+use sfha_proto::alert::{Notice, Occasion, Trouble};
+use sfha_proto::findings::{Severity, verdict};
+use sfha_proto::status::{ClusterStatus, Phase};
+use tokio::time::sleep;
+
+use super::Alerts;
+use super::delivery::wait_while;
+use crate::clock::{self, unix_now};
+use crate::storage::remembered;
+
+/// How often the sign of life is renewed. The start of an outage is known to within this time.
+const SIGN_INTERVAL: Duration = Duration::from_secs(60);
+
+/// How long the message waits for all to be OK again.
+const RECOVERY_TIME: Duration = Duration::from_secs(60);
+
+/// The time between the turns of two nodes. The first one waits as long, for the others to note their return.
+const TURN: Duration = Duration::from_secs(8);
+
+#[derive(Serialize, Deserialize)]
+struct Sign {
+    /// The kernel's id of the boot.
+    boot: String,
+    /// A Unix time at which this node had quorum.
+    at: i64,
+}
+
+impl Alerts {
+    pub(super) async fn watch_for_outage(&self) {
+        let (path, mut statuses) = (self.node.paths.last_sign(), self.core.watch_status());
+        let boot = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default();
+        let last: Option<Sign> = remembered::load_aside(path.clone()).await;
+        let mut before_boot = last.filter(|it| it.boot != boot);
+        loop {
+            let Ok(status) =
+                statuses.wait_for(|it| it.phase == Phase::Operational).await.map(|it| it.clone())
+            else {
+                return;
+            };
+            if let (Some(sign), Some(state)) = (before_boot.take(), &status.state) {
+                self.come_back(&status, Comeback { epoch: state.epoch, last_seen: sign.at }).await;
+            }
+            remembered::save_aside(path.clone(), Sign { boot: boot.clone(), at: unix_now() }).await;
+            clock::pause(SIGN_INTERVAL).await;
+        }
+    }
+
+    /// Without targets the sign is not renewed, so an old one would later pass for an outage.
+    pub(super) async fn forget_last_sign(&self) {
+        remembered::save_aside(self.node.paths.last_sign(), None::<Sign>).await;
+    }
+
+    /// `first` is the first status with quorum since the boot.
+    async fn come_back(&self, first: &ClusterStatus, comeback: Comeback) {
+        let ended = unix_now();
+        self.change(|book| book.note_comeback(first.node.clone(), comeback));
+        wait_while(RECOVERY_TIME, || verdict(&self.status()) > Severity::Info).await;
+        sleep(TURN * (rank(first) + 1)).await;
+        self.merge().await;
+        let Some(began) = self.book.borrow().untold_outage(first) else { return };
+        let notice = self.notice(Occasion::End, &[Trouble::Quorum].into(), began, Some(ended));
+        let message = self.describe(Notice { is_outage: true, ..notice }).await;
+        self.change(|book| book.add_outage(began, message));
+        self.announce().await;
+    }
+}
