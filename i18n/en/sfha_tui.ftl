@@ -1563,7 +1563,7 @@ not-ready-remedy = { $reason ->
         [no-volume] Create it there, with the same options: docker volume create { $name }
         [no-path] Copy it to that node.
         [no-data] Mount it there, or copy its files. To run on that folder as it is, create the file { $name }/.sfha-accept there.
-        [volume-elsewhere] The project waits for that node. To replicate its data, run “sfha service set SERVICE --replicate”. If each node is meant to have its own data, use --local-data instead.
+        [volume-elsewhere] The project waits for that node. To replicate its data, run “sfha service set { $service } --replicate”. If each node is meant to have its own data, use --local-data instead.
         [old-compose] Install Compose 2 there: the package docker-compose-v2 (Ubuntu) or docker-compose-plugin (Docker's repository).
         [too-few-processors] Lower “cpus” or “cpuset” in the Compose file, and restart the service.
         [no-runtime] Install it there, and add it to /etc/docker/daemon.json.

@@ -1576,7 +1576,7 @@ not-ready-remedy = { $reason ->
         [no-volume] Créez-le sur ce nœud, avec les mêmes options : docker volume create { $name }
         [no-path] Copiez-le sur ce nœud.
         [no-data] Montez-le sur ce nœud, ou copiez-y ses fichiers. Pour utiliser ce dossier tel quel, créez-y le fichier { $name }/.sfha-accept.
-        [volume-elsewhere] Le projet attend cet autre nœud. Pour répliquer ses données, lancez « sfha service set SERVICE --replicate ». Si chaque nœud doit avoir ses propres données, utilisez plutôt --local-data.
+        [volume-elsewhere] Le projet attend cet autre nœud. Pour répliquer ses données, lancez « sfha service set { $service } --replicate ». Si chaque nœud doit avoir ses propres données, utilisez plutôt --local-data.
         [old-compose] Installez Compose 2 sur ce nœud : paquet docker-compose-v2 (Ubuntu) ou docker-compose-plugin (dépôt de Docker).
         [too-few-processors] Réduisez « cpus » ou « cpuset » dans le fichier Compose, puis redémarrez le service.
         [no-runtime] Installez-le sur ce nœud, et déclarez-le dans /etc/docker/daemon.json.

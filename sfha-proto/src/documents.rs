@@ -45,8 +45,9 @@ pub struct Versioned<T> {
 pub struct Status<'a> {
     #[serde(flatten)]
     pub status: &'a ClusterStatus,
-    /// What is wrong, or worth knowing. "All OK" means that all findings have the severity `info`.
-    #[schemars(extend("since" = "0.6.0"))]
+    /// What is wrong, or worth knowing. "All OK" means that all findings have the severity `info`. Only the
+    /// documents of earlier releases lack this field.
+    #[schemars(default, skip_serializing_if = "Vec::is_empty")]
     pub findings: Vec<ListedFinding>,
 }
 

@@ -29,7 +29,7 @@ const GUARD_ROUNDS: u32 = 4;
 const FULL_BYTES: u64 = 16 << 20;
 
 /// What other tasks find out about this node.
-pub struct Sources {
+pub(crate) struct Sources {
     pub projects: watch::Receiver<Findings>,
     pub proofs: watch::Receiver<super::proofs::Proofs>,
     pub uncovered: watch::Receiver<PublishedPorts>,
@@ -38,7 +38,7 @@ pub struct Sources {
 }
 
 /// `folder` has the state.
-pub async fn report(core: CoreHandle, leases: Leases, folder: PathBuf, sources: Sources) {
+pub(crate) async fn report(core: CoreHandle, leases: Leases, folder: PathBuf, sources: Sources) {
     let Sources { mut projects, proofs, uncovered, round_trips, mesh } = sources;
     let (mut reported, mut without_guard) = (Condition::default(), 0_u32);
     for round in (0..DISK_ROUNDS).cycle() {

@@ -30,8 +30,8 @@ pub(super) fn find<'a>(status: &'a ClusterStatus, found: &mut Findings<'a>) {
 }
 
 fn takeovers<'a>(status: &'a ClusterStatus, found: &mut Findings<'a>) {
-    // A project with local data does fail over, and has a finding of its own.
-    let points = ignoring_local_data(status).assess_safety().single_points;
+    // A project without some of its data does fail over, and has a finding of its own.
+    let points = ignoring_data(status).assess_safety().single_points;
     for point in &points {
         found.warning(&Node(point.node.clone()), Fault::SinglePoint(point.clone()));
     }
@@ -48,9 +48,9 @@ fn takeovers<'a>(status: &'a ClusterStatus, found: &mut Findings<'a>) {
     }
 }
 
-/// The status in which a node is ready although a takeover would leave data behind.
-fn ignoring_local_data(status: &ClusterStatus) -> Cow<'_, ClusterStatus> {
-    let is_it = |found: &NotReady| found.reason == Obstacle::LocalData;
+/// The status in which a node is ready although a takeover would leave data behind, or have containers wait for it.
+fn ignoring_data(status: &ClusterStatus) -> Cow<'_, ClusterStatus> {
+    let is_it = |found: &NotReady| found.reason == Obstacle::LocalData || found.reason.is_of_data();
     let mut status = Cow::Borrowed(status);
     if status.services.iter().flat_map(|it| &it.not_ready).any(is_it) {
         for service in &mut status.to_mut().services {

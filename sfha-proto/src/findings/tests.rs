@@ -116,6 +116,7 @@ fn an_obstacle_is_a_warning_if_it_is_a_fault_or_leaves_no_other_node() {
             "warning single-point node1, warning not-ready db",
         ),
         (lacking(&["node1"], &["node2", "node3"], "local-data"), "warning not-ready db"),
+        (lacking(&["node1"], &["node2", "node3"], "no-data"), "warning not-ready db"),
     ]);
 }
 

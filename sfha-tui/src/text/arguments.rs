@@ -42,7 +42,12 @@ pub fn arguments(details: &Map<String, Value>, code: &str) -> Arguments {
             }
             Value::String(text) if name == "obstacle" => {
                 let (reason, about) = readiness::parse(text);
-                args.insert(Cow::Borrowed("remedy"), FluentValue::from(readiness::remedy(&reason, about)));
+                let names = details.get("names").and_then(Value::as_str).unwrap_or_default();
+                let service = names.split(", ").next().unwrap_or_default();
+                args.insert(
+                    Cow::Borrowed("remedy"),
+                    FluentValue::from(readiness::remedy(&reason, about, service)),
+                );
                 FluentValue::from(readiness::why(&reason, about))
             }
             Value::String(text)

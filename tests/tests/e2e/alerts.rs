@@ -119,6 +119,28 @@ fn a_message_outlasts_its_receiver_its_writer_and_a_restart() {
     assert!(run(cluster, 0, "sfha alert remove ops; sfha alert list").contains("no target"));
 }
 
+#[test]
+#[ignore = "needs the lab"]
+fn a_blackout_sends_one_message_and_restarts_of_the_daemons_none() {
+    let cluster = &Cluster::formed("blackout", 3).unwrap();
+    let inbox = Inbox::open(cluster.lab()).unwrap();
+    run(cluster, 0, &format!("sfha alert add ops http://{INBOX}/json; sfha status --wait 30s; sleep 2"));
+    for node in cluster.all() {
+        run(cluster, node, "systemctl restart sfha; sfha status --wait 30s");
+    }
+    stays("the daemons have only restarted", Duration::from_secs(30), || inbox.take("/").is_empty());
+
+    for node in cluster.all() {
+        cluster.node(node).cut().unwrap();
+    }
+    for node in cluster.all() {
+        cluster.node(node).boot().unwrap();
+    }
+    run(cluster, 0, "sfha status --wait 1m");
+    assert!(inbox.next_message().unwrap().contains("Resolved: outage of the whole cluster"));
+    stays("the other nodes have had their turns", Duration::from_secs(30), || inbox.take("/").is_empty());
+}
+
 /// Exim takes 30 s for a mail on port 25, and 17 s for its greeting on port 26.
 const SLOW_EXIM: &str = "cat >/etc/exim4/exim4.conf <<END
 daemon_smtp_ports = 25 : 26

@@ -1,7 +1,7 @@
 //! Recognises that the whole cluster was down: no node could send an alert meanwhile.
 //!
-//! A node that gains quorum for the first time after a boot writes that into the book. If all members of that quorum
-//! have done so, and none in an earlier epoch, then no node has carried the cluster through. No clocks are compared.
+//! A node that gains quorum for the first time after a boot writes that into the book. If every member of that quorum
+//! was down between an earlier epoch and this one, no node has carried the cluster through. No clocks are compared.
 
 use std::collections::BTreeMap;
 
@@ -15,6 +15,8 @@ use super::troubles::is_planned;
 pub struct Comeback {
     /// The epoch in which the node has first had quorum.
     pub epoch: u64,
+    /// The epoch of the state with which its daemon has started.
+    pub earlier_epoch: u64,
     /// When it last had quorum before the boot, as a Unix time.
     pub last_seen: i64,
 }
@@ -27,7 +29,7 @@ pub(super) fn began(status: &ClusterStatus, comebacks: &BTreeMap<String, Comebac
     if members.iter().all(|it| it.witness || is_planned(status, &it.name)) {
         return None;
     }
-    let last_seen =
-        members.iter().map(|node| Some(comebacks.get(&node.name).filter(|it| it.epoch >= epoch)?.last_seen));
+    let was_down = |it: &&Comeback| it.earlier_epoch < epoch && epoch <= it.epoch;
+    let last_seen = members.iter().map(|node| Some(comebacks.get(&node.name).filter(was_down)?.last_seen));
     last_seen.collect::<Option<Vec<i64>>>()?.into_iter().max()
 }

@@ -1,5 +1,6 @@
 //! Keeps this node's last sign of life on its disk, and reports an outage of the whole cluster once it is over.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -17,6 +18,9 @@ use crate::storage::remembered;
 /// How often the sign of life is renewed. The start of an outage is known to within this time.
 const SIGN_INTERVAL: Duration = Duration::from_secs(60);
 
+/// The members begin their epoch a moment after they have become operational.
+const EPOCH_DELAY: Duration = Duration::from_secs(2);
+
 /// How long the message waits for all to be OK again.
 const RECOVERY_TIME: Duration = Duration::from_secs(60);
 
@@ -33,22 +37,21 @@ struct Sign {
 
 impl Alerts {
     pub(super) async fn watch_for_outage(&self) {
-        let (path, mut statuses) = (self.node.paths.last_sign(), self.core.watch_status());
+        let path = self.node.paths.last_sign();
         let boot = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default();
         let last: Option<Sign> = remembered::load_aside(path.clone()).await;
-        let mut before_boot = last.filter(|it| it.boot != boot);
-        loop {
-            let Ok(status) =
-                statuses.wait_for(|it| it.phase == Phase::Operational).await.map(|it| it.clone())
-            else {
-                return;
-            };
-            if let (Some(sign), Some(state)) = (before_boot.take(), &status.state) {
-                self.come_back(&status, Comeback { epoch: state.epoch, last_seen: sign.at }).await;
-            }
+        if let Some(sign) = last.filter(|it| it.boot != boot) {
+            self.come_back(sign.at).await;
+        }
+        while self.with_quorum().await.is_some() {
             remembered::save_aside(path.clone(), Sign { boot: boot.clone(), at: unix_now() }).await;
             clock::pause(SIGN_INTERVAL).await;
         }
+    }
+
+    /// Waits until this node is operational. Returns `None` if the event loop has ended.
+    async fn with_quorum(&self) -> Option<Arc<ClusterStatus>> {
+        Some(Arc::clone(&*self.core.watch_status().wait_for(|it| it.phase == Phase::Operational).await.ok()?))
     }
 
     /// Without targets the sign is not renewed, so an old one would later pass for an outage.
@@ -56,9 +59,14 @@ impl Alerts {
         remembered::save_aside(self.node.paths.last_sign(), None::<Sign>).await;
     }
 
-    /// `first` is the first status with quorum since the boot.
-    async fn come_back(&self, first: &ClusterStatus, comeback: Comeback) {
+    /// Notes this node's return from a boot, and writes the message if that return has ended an outage.
+    async fn come_back(&self, last_seen: i64) {
+        self.with_quorum().await;
         let ended = unix_now();
+        sleep(EPOCH_DELAY).await;
+        let Some(first) = &self.with_quorum().await else { return };
+        let epoch = first.state.as_ref().map_or(0, |it| it.epoch);
+        let comeback = Comeback { epoch, earlier_epoch: self.node.state.epoch, last_seen };
         self.change(|book| book.note_comeback(first.node.clone(), comeback));
         wait_while(RECOVERY_TIME, || verdict(&self.status()) > Severity::Info).await;
         sleep(TURN * (rank(first) + 1)).await;

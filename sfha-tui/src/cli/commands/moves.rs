@@ -31,8 +31,8 @@ pub async fn failover(global: &Global, params: FailoverParams) -> Result<(), Pro
     if ask::asks(global) {
         confirm(global, &params).await?;
     }
-    // Once a VIP has moved, the status no longer names what has stayed behind.
-    let before = status(global).await.ok();
+    // Once a VIP has moved, the status no longer names what has stayed behind. A confirmation has named it already.
+    let before = if ask::asks(global) { None } else { status(global).await.ok() };
     let begun = Instant::now();
     let (outcome, takeovers) = explained(global, move_when_caught_up(global, &params)).await;
     let mut done: FailoverDone = match outcome {

@@ -8,6 +8,7 @@ use crate::console::app::{Look, Palette};
 use crate::model::host::Membership;
 use crate::text::i18n::{self, Lang};
 
+mod findings;
 mod incident;
 mod input;
 mod keys;

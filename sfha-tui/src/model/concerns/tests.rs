@@ -84,6 +84,14 @@ fn a_node_that_could_not_take_over_is_a_concern_if_it_is_broken_or_no_other_one_
 }
 
 #[test]
+fn the_remedy_for_a_volume_on_another_node_names_its_service() {
+    let obstacle =
+        from_value(json!({"node": "node2", "reason": "volume-elsewhere", "name": "data"})).unwrap();
+    let (_, advice) = words::readiness::grouped([("wiki", &obstacle)].into_iter())[0].advice();
+    assert!(advice.contains("sfha service set wiki --replicate"), "{advice}");
+}
+
+#[test]
 fn one_server_with_a_witness_needs_another_server_and_no_quorum_device() {
     let mut status: ClusterStatus = crate::fixtures::fixture("healthy");
     let asks_for_one =

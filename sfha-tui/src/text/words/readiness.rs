@@ -65,13 +65,14 @@ pub fn why(reason: &Obstacle, name: Option<&str>) -> String {
     }
 }
 
-pub fn remedy(reason: &Obstacle, name: Option<&str>) -> String {
+/// `service` is one of the resources that the obstacle hinders.
+pub fn remedy(reason: &Obstacle, name: Option<&str>, service: &str) -> String {
     if let (Obstacle::NoSymlink, Some((link, target))) = (reason, name.and_then(|it| it.split_once(" -> "))) {
         let parent = link.trim_end_matches(|c| c != '/');
         let [parent, link, target] = [parent, link, target].map(|it| visible(&it.replace('\'', r"'\''")));
         return t!("remedy-symlink", command = format!("mkdir -p '{parent}' && ln -sT '{target}' '{link}'"));
     }
-    t!("not-ready-remedy", reason = reason.as_str(), name = name.unwrap_or("no-value"))
+    t!("not-ready-remedy", reason = reason.as_str(), name = name.unwrap_or("no-value"), service = service)
 }
 
 /// The reason and the name in `REASON` or `REASON:NAME`.
@@ -110,7 +111,7 @@ impl Hindered<'_> {
 
     /// With the remedy.
     pub fn advice(&self) -> (Tone, String) {
-        (Tone::Warn, format!("{} {}", self.text(), remedy(self.reason, self.name)))
+        (Tone::Warn, format!("{} {}", self.text(), remedy(self.reason, self.name, self.resources[0])))
     }
 }
 

@@ -1,6 +1,7 @@
 //! Alerts and drills on the reference server.
 
 use sfha_proto::drill::DrillReport;
+use sfha_proto::findings::{Fault, Severity, findings};
 use sfha_tests::inbox::{INBOX, Inbox};
 
 use super::*;
@@ -30,6 +31,7 @@ fn planned_work_sends_nothing_and_a_power_cut_two_messages_on_debian_13() {
     assert!(
         scene.server.cluster.status(2).unwrap().services.iter().all(|it| it.proven_on.contains_key("node2"))
     );
+    scene.names_a_container_that_would_stay_behind();
     scene.survives_a_new_version_without_its_proof();
 
     for node in [2, 1, 0] {
@@ -55,6 +57,38 @@ fn planned_work_sends_nothing_and_a_power_cut_two_messages_on_debian_13() {
 }
 
 impl Scene {
+    fn wait_until_only_drills_have_failed(&self) {
+        let is_settled = || {
+            let status = self.server.cluster.status(2).unwrap();
+            findings(&status).iter().all(|it| match it.fault {
+                Fault::DrillFailed(..) => true,
+                Fault::CheckPending(_) => false,
+                _ => it.severity == Severity::Info,
+            })
+        };
+        sfha_tests::lab::wait_until("no other finding than a failed drill", 6 * MAX_WAIT, is_settled)
+            .unwrap();
+        self.answers();
+    }
+
+    /// Starts three containers outside the projects, of which only the first is a finding.
+    fn names_a_container_that_would_stay_behind(&self) {
+        self.run(
+            "docker run -d --name forgotten -p 8091:80 base sleep 1000
+            docker run -d --name private -p 127.0.0.1:8092:80 base sleep 1000
+            docker run -d --name meant --label sfha.stays=true -p 8093:80 base sleep 1000",
+        );
+        self.wait_for(2, "sfha status | grep -F 'would stay on node1: forgotten (8091).'");
+        assert!(self.run("! sfha status --exit-code").contains("SFHA WARNING"));
+        for command in ["sfha doctor || true", "sfha drill --dry-run"] {
+            assert!(self.run(command).contains("forgotten"), "{command}");
+        }
+        assert!(self.run("sfha failover --to node2 2>&1").contains("forgotten (8091)"));
+        self.run("docker rm -f forgotten private meant; sfha status --wait 3m; sfha failover --to node1");
+        self.wait_all_ok();
+        self.wait_for(2, "sfha status --exit-code");
+    }
+
     fn survives_a_new_version_without_its_proof(&mut self) {
         self.run(
             "cd /srv/blog; echo ENV VERSION=2 >>Dockerfile; docker-compose build; sfha service restart blog",
@@ -95,7 +129,7 @@ fn a_drill_finds_five_faults_and_survives_its_client_and_a_power_cut_on_debian_1
     }
     for (fault, remedy, reason) in FAULTS {
         scene.run_on(1, fault);
-        scene.wait_all_ok();
+        scene.wait_until_only_drills_have_failed();
         scene.write(ADDRESS, "fault.");
         let by_timer = "systemctl enable --now sfha-drill.timer; systemctl start sfha-drill || journalctl -I -u sfha-drill";
         assert!(
@@ -104,8 +138,15 @@ fn a_drill_finds_five_faults_and_survives_its_client_and_a_power_cut_on_debian_1
         scene.answers();
         let message = inbox.next_message().unwrap();
         assert!(message.contains("failed drill") && message.contains(reason));
+        scene.wait_for(0, "sfha status | grep 'has failed a drill on node2'");
         scene.run_on(1, &format!("{remedy}; sfha service cleanup proxy; sfha service cleanup picky"));
     }
+
+    // The failures are on the disk of the second server, and only a good run there ends them.
+    scene.run_on(1, "systemctl restart sfha");
+    scene.wait_for(0, "sfha status | grep 'picky has failed a drill on node2'");
+    scene.wait_until_only_drills_have_failed();
+    assert!(scene.run("! sfha status --exit-code").contains("SFHA WARNING"));
 
     // The first node coordinates, and is the group's home.
     scene.run("! timeout --signal INT 3 sfha drill");

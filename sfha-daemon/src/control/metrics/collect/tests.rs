@@ -85,6 +85,29 @@ fn a_stale_copy_has_its_lag_in_seconds() {
     );
 }
 
+/// The console's tests follow the same status into its text, its screens and an alert.
+#[test]
+fn a_service_whose_writes_wait_is_active_but_not_ok() {
+    let healthy = include_str!("../../../../../sfha-tui/tests/fixtures/healthy.json");
+    let services = include_str!("../../../../../sfha-tui/tests/fixtures/services/writes-wait.json");
+    let mut status: ClusterStatus = serde_json::from_str(healthy).unwrap();
+    let metrics = |status: &ClusterStatus| {
+        let mut text = Text::default();
+        put_status(&mut text, status);
+        text.finish()
+    };
+    assert!(metrics(&status).contains("\nsfha_all_ok 1\n"));
+    status.services = serde_json::from_str(services).unwrap();
+    let text = metrics(&status);
+    for sample in [
+        "sfha_all_ok 0",
+        r#"sfha_finding{code="writes-wait",severity="error",subject="ledger"} 1"#,
+        r#"sfha_service_active{service="ledger"} 1"#,
+    ] {
+        assert!(text.lines().any(|it| it == sample), "{sample}: {text}");
+    }
+}
+
 #[test]
 fn unknown_values_are_absent() {
     let fixture = include_str!("../../../../../sfha-tui/tests/fixtures/unconfigured.json");

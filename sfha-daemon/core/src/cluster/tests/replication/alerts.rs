@@ -191,38 +191,40 @@ fn a_message_that_has_waited_is_sent_by_one_node() {
 
 #[test]
 fn the_cluster_was_down_if_no_member_had_quorum_before_the_others_came_back() {
-    // For each node, the epoch of its last comeback. It was last seen at 100 times its number.
-    let outage = |epochs: [Option<u64>; 3], edit: fn(&mut ClusterStatus)| {
-        let (mut status, mut book) = (Scene::new().lab.nodes[&1].status(), Book::default());
+    type Edit = fn(&mut ClusterStatus);
+    let together = Some((8, 9));
+    let (as_it_is, third_is_off, in_maintenance): (Edit, Edit, Edit) =
+        (|_| {}, |it| it.nodes[2].daemon = false, |it| it.maintenance = true);
+    let healthy = Scene::new().lab.nodes[&1].status();
+    // For each node, the epochs before and after its last boot. It was last seen at 100 times its number.
+    for (case, epochs, edit, began) in [
+        ("all have booted together", [together; 3], as_it_is, Some(300)),
+        ("one has noticed its quorum later", [together, together, Some((8, 10))], as_it_is, Some(300)),
+        ("one is still off", [together, together, None], third_is_off, Some(200)),
+        ("the others have booted before", [together, Some((6, 7)), Some((4, 5))], as_it_is, None),
+        ("the others have booted since", [together, Some((9, 11)), Some((11, 13))], as_it_is, None),
+        ("one has not booted, or runs 0.5.0", [together, together, None], as_it_is, None),
+        ("only the daemons have restarted", [None; 3], as_it_is, None),
+        ("the outage was planned", [together; 3], in_maintenance, None),
+    ] {
+        let (mut status, mut book) = (healthy.clone(), Book::default());
         edit(&mut status);
-        for (node, epoch) in (1..).zip(epochs) {
+        for (node, (earlier_epoch, epoch)) in (1..).zip(epochs).filter_map(|(node, it)| Some((node, it?))) {
             let mut own = Book::default();
-            epoch.into_iter().for_each(|epoch| {
-                own.note_comeback(format!("n{node}"), Comeback { epoch, last_seen: 100 * node })
-            });
+            own.note_comeback(format!("n{node}"), Comeback { epoch, earlier_epoch, last_seen: 100 * node });
             book.merge(own);
         }
-        book.untold_outage(&status)
-    };
-    assert_eq!(outage([Some(9); 3], |_| {}), Some(300), "all have booted together");
-    assert_eq!(outage([Some(9), Some(9), Some(10)], |_| {}), Some(300), "one has noticed its quorum later");
-    assert_eq!(
-        outage([Some(9), Some(9), None], |it| it.nodes[2].daemon = false),
-        Some(200),
-        "one is still off"
-    );
-    assert_eq!(outage([Some(9), Some(7), Some(5)], |_| {}), None, "they have booted one after the other");
-    assert_eq!(outage([Some(9), Some(9), None], |_| {}), None, "one has not booted, or runs 0.5.0");
-    assert_eq!(outage([None; 3], |_| {}), None, "only the daemons have restarted");
-    assert_eq!(outage([Some(9); 3], |it| it.maintenance = true), None, "the outage was planned");
+        assert_eq!(book.untold_outage(&status), began, "{case}");
+    }
 }
 
 #[test]
 fn an_outage_is_one_message_even_if_two_nodes_write_it() {
     let (status, mut books) = (Scene::new().lab.nodes[&1].status(), [Book::default(), Book::default()]);
     for (book, written) in books.iter_mut().zip([500, 501]) {
-        (1..=3)
-            .for_each(|node| book.note_comeback(format!("n{node}"), Comeback { epoch: 9, last_seen: 100 }));
+        (1..=3).for_each(|node| {
+            book.note_comeback(format!("n{node}"), Comeback { epoch: 9, earlier_epoch: 8, last_seen: 100 })
+        });
         let began = book.untold_outage(&status).unwrap();
         book.add_outage(began, Message { written, pending: [TARGET.into()].into(), ..Message::default() });
     }
