@@ -1,7 +1,5 @@
 //! An incident: what is down, since when, why, what is being done, and whether an operator has to act.
 
-use std::collections::BTreeSet;
-
 use jiff::Timestamp;
 use sfha_proto::findings::{Fault, Finding, Severity, Subject, findings};
 use sfha_proto::prospect::Prospect;
@@ -105,8 +103,13 @@ impl App {
 
     /// The items of an incident, in the order of the screen.
     pub(super) fn troubled(&self) -> Vec<Item> {
-        let found = self.feed.status.iter().flat_map(findings);
-        Vec::from_iter(BTreeSet::from_iter(found.filter_map(|it| Some(harm(&it)?.0))))
+        let mut items = Vec::new();
+        for (item, _) in self.feed.status.iter().flat_map(findings).filter_map(|it| harm(&it)) {
+            if !items.contains(&item) {
+                items.push(item);
+            }
+        }
+        items
     }
 
     fn trouble(&self, status: &ClusterStatus, item: Item) -> Option<Trouble> {

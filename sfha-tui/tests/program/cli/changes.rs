@@ -73,7 +73,8 @@ fn a_daemon_of_the_previous_release_is_asked_to_empty_a_node() {
     });
     let output = run(&socket, "failover --from node2 --lang en");
     assert_eq!(code(&output), 0, "{}", stderr(&output));
-    assert_eq!(new.requests()[0]["params"], json!({"from": "node2", "to": null, "names": []}));
+    let request = new.requests().into_iter().find(|it| it["method"] == "failover").unwrap();
+    assert_eq!(request["params"], json!({"from": "node2", "to": null, "names": []}));
     let told = stdout(&output);
     assert!(told.contains("2 resources moved to node3") && told.contains("mail."), "{told}");
 }
@@ -195,4 +196,34 @@ fn a_rotation_shows_each_step_of_each_node_and_then_the_result() {
     let output = run(refused.socket(), "mesh rotate-keys");
     assert_eq!(code(&output), 4);
     assert!(stderr(&output).contains("node3"), "{}", stderr(&output));
+}
+
+#[test]
+fn a_failover_and_a_drill_name_the_container_that_stays_behind() {
+    let mut status: serde_json::Value =
+        serde_json::from_str(include_str!("../../fixtures/healthy.json")).unwrap();
+    status["vips"][0]["holder"] = json!("node1");
+    status["nodes"][0]["uncovered_containers"] = json!({"forgotten": ["0.0.0.0:8091"]});
+    let vip = status["vips"][0]["name"].clone();
+    let trial =
+        json!({"resources": [vip], "node": "node2", "outcome": "not-tried", "down_ms": 0, "unchecked": []});
+    let moves = json!([{"name": vip, "from": "node1", "to": "node2"}]);
+    let folder = tempfile::tempdir().unwrap();
+    let (socket, greeting) =
+        (folder.path().join("sfhad.sock"), json!({"sfha": env!("CARGO_PKG_VERSION"), "protocol": 1}));
+    let _daemon = Fake::listen(&socket, greeting, move |request| match request["method"].as_str() {
+        Some("failover") => {
+            result(request, json!({"schema": 1, "moved": [], "to": "node2", "elapsed_ms": 4, "moves": moves}))
+        }
+        Some("operation.drill") => result(request, json!({"worked": false, "trials": [trial]})),
+        _ => result(request, status.clone()),
+    });
+    for line in ["failover --lang en", "drill --dry-run --lang en"] {
+        let output = run(&socket, line);
+        let told = stdout(&output) + &stderr(&output);
+        assert!(
+            code(&output) == 0 && told.contains("would stay on node1: forgotten (8091)."),
+            "{line}: {told}"
+        );
+    }
 }
