@@ -83,8 +83,10 @@ impl Scene {
         for command in ["sfha doctor || true", "sfha drill --dry-run"] {
             assert!(self.run(command).contains("forgotten"), "{command}");
         }
-        assert!(self.run("sfha failover --to node2 2>&1").contains("forgotten (8091)"));
-        self.run("docker rm -f forgotten private meant; sfha status --wait 3m; sfha failover --to node1");
+        assert!(self.run("sfha failover server --to node2 2>&1").contains("forgotten (8091)"));
+        self.run(
+            "docker rm -f forgotten private meant; sfha status --wait 3m; sfha failover server --to node1",
+        );
         self.wait_all_ok();
         self.wait_for(2, "sfha status --exit-code");
     }
