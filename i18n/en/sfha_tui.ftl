@@ -197,6 +197,7 @@ concern-offline = { $count ->
 concern-unreachable = This node cannot reach { $names }.
 concern-left-ring = Messages are lost: this node has left the ring and retries. Check the MTU.
 concern-stepped-out = { $node } stays out of the ring: its path to { $names } loses or delays packets.
+concern-too-old = sfha is too old on { $names }: the other nodes take nothing over. Stop it there, upgrade it, and start it again.
 concern-cloned = Two machines are running as { $node }. Switch the clone off.
 concern-outdated = Nodes unknown to this one have quorum. If it was restored from a snapshot, it must join again.
 concern-alone-in-conflict = No service will start. If this server was restored from a snapshot, its cluster may still be running.

@@ -199,6 +199,7 @@ concern-offline = { $count ->
 concern-unreachable = Ce nœud ne joint pas { $names }.
 concern-left-ring = Messages perdus : ce nœud a quitté l’anneau et réessaie. Vérifiez la MTU.
 concern-stepped-out = { $node } reste hors de l’anneau : paquets perdus ou retardés avec { $names }.
+concern-too-old = sfha est trop ancien sur { $names } : les autres nœuds ne reprennent plus rien. Arrêtez-le, mettez-le à jour, puis redémarrez-le.
 concern-cloned = Deux machines se présentent comme { $node }. Éteignez le clone.
 concern-outdated = Des nœuds inconnus de celui-ci ont le quorum. S’il vient d’un snapshot, il doit rejoindre à nouveau le cluster.
 concern-alone-in-conflict = Aucun service ne démarrera. Si ce serveur vient d’un snapshot, son cluster tourne peut-être encore.

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::Subject::{Cluster, Fencing, Mesh, Node};
 use super::{Fault, Findings, Severity};
+use crate::compat::Release;
 use crate::config::FileState;
 use crate::fencing::FencingPhase;
 use crate::operation::{OperationProblem, OperationStep};
@@ -54,6 +55,11 @@ fn membership<'a>(status: &'a ClusterStatus, found: &mut Findings<'a>) {
     }
     for node in status.nodes.iter().filter(|it| !it.stepped_out.is_empty()) {
         found.error(&Node(node.name.clone()), Fault::SteppedOut(node));
+    }
+    for node in &status.nodes {
+        if node.program.as_deref().is_some_and(|it| Release::of_program(it).is_too_old()) {
+            found.error(&Node(node.name.clone()), Fault::TooOld(node));
+        }
     }
     match status.phase {
         Phase::Operational if status.leader.is_none() => found.warning(&Cluster, Fault::NoLeader),

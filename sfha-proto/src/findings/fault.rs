@@ -44,6 +44,8 @@ faults! {
     Outdated = "outdated",
     Cloned(&'a NodeStatus) = "cloned",
     SteppedOut(&'a NodeStatus) = "stepped-out",
+    /// A member runs a release that is too old. The others take nothing over, and refuse all changes.
+    TooOld(&'a NodeStatus) = "too-old",
     LeftRing = "left-ring",
     NoQuorum = "no-quorum",
     /// This node is in another phase than `operational` or `inquorate`.

@@ -59,6 +59,7 @@ fn the_cluster_and_its_nodes() {
             "warning standby node2, warning disk-full node2",
         ),
         (json!({"nodes/0/program": "0.5.0", "nodes/1/program": "0.6.0"}), "warning mixed-versions prod"),
+        (json!({"nodes/1/program": "0.4.0"}), "error too-old node2"),
         (json!({"fencing/pending": ["node2"]}), "error fencing-pending node2"),
         (
             json!({"fencing/pending": ["node2"], "fencing/nodes": [{"name": "node2", "phase": "failed"}]}),

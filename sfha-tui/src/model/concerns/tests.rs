@@ -13,15 +13,15 @@ fn advice(status: &ClusterStatus) -> Option<String> {
 fn the_end_of_maintenance_and_an_outdated_node_are_reported() {
     let mut status: ClusterStatus = crate::fixtures::fixture("healthy");
     (status.maintenance, status.maintenance_until) = (true, Some(1_800_000_000));
-    let versions = ["0.1.0", "0.2.0", "0.1.0"];
+    let versions = ["0.5.0", "0.6.0", "0.5.0"];
     for (node, version) in status.nodes.iter_mut().zip(versions) {
         node.program = Some(version.to_owned());
     }
     let found: Vec<String> = concerns(&status).into_iter().map(|concern| concern.text).collect();
     assert_eq!(found.len(), 2, "{found:?}");
     assert!(found[0].contains("15/01/2027"), "{found:?}");
-    assert!(found[1].contains("node2 (0.2.0)"), "{found:?}");
-    status.nodes[1].program = Some("0.1.0".to_owned());
+    assert!(found[1].contains("node2 (0.6.0)"), "{found:?}");
+    status.nodes[1].program = Some("0.5.0".to_owned());
     assert_eq!(concerns(&status).len(), 1);
 }
 

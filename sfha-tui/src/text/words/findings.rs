@@ -35,6 +35,7 @@ pub fn sentences(alike: &[Finding<'_>], status: &ClusterStatus) -> Vec<String> {
     let text = match fault {
         Fault::Outdated => t!("concern-outdated"),
         Fault::Cloned(_) => t!("concern-cloned", node = nodes),
+        Fault::TooOld(_) => t!("concern-too-old", names = nodes),
         Fault::SteppedOut(node) => {
             t!("concern-stepped-out", node = nodes, names = node.stepped_out.join(", "))
         }

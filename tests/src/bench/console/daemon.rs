@@ -104,7 +104,7 @@ impl Shared {
         let turn = u32::try_from(self.state / 10 % 1000).unwrap_or(0);
         let node = |number: u32| {
             json!({"name": name(number), "id": number + 1, "online": true, "daemon": true, "standby": false,
-                   "leader": number == 0, "address": format!("10.100.0.{}", number + 1), "program": "0.1.0",
+                   "leader": number == 0, "address": format!("10.100.0.{}", number + 1), "program": "0.5.0",
                    "site": format!("site{}", number % 3),
                    "state": {"epoch": 4, "version": 17, "hash": "5d41402abc4b2a76"}})
         };
