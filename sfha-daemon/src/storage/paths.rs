@@ -118,6 +118,8 @@ impl Paths {
         removed: lib / "removed.json",
         /// An operator has taken this node's mesh down, until the next boot.
         mesh_down: run / "mesh-down",
+        /// The last sign of life is of this boot.
+        signed: run / "signed",
         /// Locked by the running daemon.
         lock: run / "sfhad.lock",
         /// The socket for operators.

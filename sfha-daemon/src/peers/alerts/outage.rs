@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
 use sfha_core::alerts::{Comeback, rank};
 use sfha_proto::alert::{Notice, Occasion, Trouble};
 use sfha_proto::findings::{Severity, verdict};
@@ -27,24 +26,18 @@ const RECOVERY_TIME: Duration = Duration::from_secs(60);
 /// The time between the turns of two nodes. The first one waits as long, for the others to note their return.
 const TURN: Duration = Duration::from_secs(8);
 
-#[derive(Serialize, Deserialize)]
-struct Sign {
-    /// The kernel's id of the boot.
-    boot: String,
-    /// A Unix time at which this node had quorum.
-    at: i64,
-}
-
 impl Alerts {
     pub(super) async fn watch_for_outage(&self) {
-        let path = self.node.paths.last_sign();
-        let boot = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default();
-        let last: Option<Sign> = remembered::load_aside(path.clone()).await;
-        if let Some(sign) = last.filter(|it| it.boot != boot) {
-            self.come_back(sign.at).await;
+        // The kernel's id of the boot would not do: in a container, the daemon's sandbox shows that of the host.
+        let (path, mark) = (self.node.paths.last_sign(), self.node.paths.signed());
+        if let Some(last_seen) = remembered::load_aside(path.clone()).await
+            && !mark.exists()
+        {
+            self.come_back(last_seen).await;
         }
+        remembered::save_aside(mark, ()).await;
         while self.with_quorum().await.is_some() {
-            remembered::save_aside(path.clone(), Sign { boot: boot.clone(), at: unix_now() }).await;
+            remembered::save_aside(path.clone(), unix_now()).await;
             clock::pause(SIGN_INTERVAL).await;
         }
     }
@@ -56,7 +49,7 @@ impl Alerts {
 
     /// Without targets the sign is not renewed, so an old one would later pass for an outage.
     pub(super) async fn forget_last_sign(&self) {
-        remembered::save_aside(self.node.paths.last_sign(), None::<Sign>).await;
+        remembered::save_aside(self.node.paths.last_sign(), None::<i64>).await;
     }
 
     /// Notes this node's return from a boot, and writes the message if that return has ended an outage.
