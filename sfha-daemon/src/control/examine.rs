@@ -101,7 +101,7 @@ pub async fn submit(runtime: &Runtime, command: Command) -> Result<(), Failure> 
     runtime.core.propose(command).await
 }
 
-/// The node that has the newest data of a removed service. If a release before 0.5.0 has removed
+/// The node that has the newest data of a removed service. If an earlier release has removed
 /// it, the state has no record, and the history is asked instead.
 pub fn last_primary(runtime: &Runtime, name: &str) -> Option<String> {
     let state = runtime.core.state();

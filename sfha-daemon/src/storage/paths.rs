@@ -94,7 +94,7 @@ impl Paths {
         last_leases: lib / "last-leases.json",
         /// The incidents, and their messages that are not delivered yet.
         alerts: lib / "alerts.json",
-        /// When this node last had quorum, and in which boot. It is only kept while alerts have a target.
+        /// When this node last had quorum. It is only kept while alerts have a target.
         last_sign: lib / "last-sign.json",
         /// When each service last ran well on this node.
         proofs: lib / "proofs.json",

@@ -354,7 +354,7 @@ pub struct Hello {
     pub strays: BTreeSet<String>,
     /// It is about to stop, or takes nothing for another reason.
     pub leaving: bool,
-    /// Always true. Without it, a node of 0.5.0 would hand no VIP over directly.
+    /// Always true. Without it, the previous release would hand no VIP over directly.
     #[serde(default)]
     pub hands_over: bool,
     /// What its node lacks to serve VIPs.

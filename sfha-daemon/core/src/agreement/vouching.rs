@@ -32,7 +32,7 @@ pub struct LeaseReport {
     pub closed: BTreeMap<NodeId, u64>,
     /// All nodes, by its state.
     pub nodes: BTreeSet<NodeId>,
-    /// All nodes again. A node of 0.5.0 only holds by its lease once it has found each of them here.
+    /// All nodes again. The previous release only holds by its lease once it has found each of them here.
     #[serde(default)]
     pub upgraded: BTreeSet<NodeId>,
     /// The missing nodes that were fenced, or are recorded as holding nothing.

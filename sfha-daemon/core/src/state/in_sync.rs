@@ -106,7 +106,7 @@ pub enum CopyCommand {
     /// An operator has this replica restarted or rebuilt, in place of any earlier request.
     Ask(NodeId, CopyTask),
     /// Records the primary of a service that is about to be removed.
-    /// This is a separate command, as in 0.5.0.
+    /// This is a separate command, as in the previous release.
     RememberPrimary,
     /// Changes nothing. Its sender learns from the acknowledgements that the removal of the service is on disk.
     ConfirmRemoval,

@@ -81,10 +81,10 @@ fn a_damaged_file_is_reported_with_line_and_copy_and_is_not_changed() {
         (state, nothing, None),
         (state, |text| text.replace("\"prod\"", "prod"), Some("\"cluster\"")),
         (state, |text| text.replace("\"maintenance\": false", "\"maintenance\": 1"), Some("\"maintenance\"")),
-        (state, |text| text.replace("\"format\": 1", "\"format\": 9"), Some("\"format\"")),
+        (state, |text| text.replace("\"format\": 5", "\"format\": 9"), Some("\"format\"")),
         (
             state,
-            |text| text.replace("\"format\": 1", "\"format\": 9").replace("cluster", "c"),
+            |text| text.replace("\"format\": 5", "\"format\": 9").replace("cluster", "c"),
             Some("\"format\""),
         ),
         (mesh, half, None),

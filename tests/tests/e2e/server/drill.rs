@@ -74,9 +74,9 @@ impl Scene {
     /// Starts three containers outside the projects, of which only the first is a finding.
     fn names_a_container_that_would_stay_behind(&self) {
         self.run(
-            "docker run -d --name forgotten -p 8091:80 base sleep 1000
-            docker run -d --name private -p 127.0.0.1:8092:80 base sleep 1000
-            docker run -d --name meant --label sfha.stays=true -p 8093:80 base sleep 1000",
+            "docker run -d --name forgotten -p 8091:80 base busybox sleep 1000
+            docker run -d --name private -p 127.0.0.1:8092:80 base busybox sleep 1000
+            docker run -d --name meant --label sfha.stays=true -p 8093:80 base busybox sleep 1000",
         );
         self.wait_for(2, "sfha status | grep -F 'would stay on node1: forgotten (8091).'");
         assert!(self.run("! sfha status --exit-code").contains("SFHA WARNING"));

@@ -65,7 +65,7 @@ pub(crate) fn settings(state: &ClusterState) -> FencingSettings {
 }
 
 /// Whether a fencing device may be about to power `node` off. Placement ignores this, because it has to give the same
-/// result as in 0.5.0.
+/// result as in the previous release.
 pub(crate) fn awaits_power_off(state: &ClusterState, node: NodeId) -> bool {
     let record = state.fencing.records.get(&node).filter(|_| state.stonith.gates());
     record.is_some_and(|record| match record.phase {

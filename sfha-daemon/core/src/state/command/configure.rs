@@ -183,7 +183,7 @@ impl ClusterState {
     pub(super) fn remove_constraints_of(&mut self, name: &str) {
         let mut left: Vec<Constraint> = Vec::new();
         for constraint in std::mem::take(&mut self.constraints) {
-            // Two groups can become the same. Equal pairs stay, as on a node of 0.5.0.
+            // Two groups can become the same. Equal pairs stay, as in the previous release.
             let is_new = |constraint: &Constraint| constraint.is_pair() || !left.contains(constraint);
             if let Some(constraint) = constraint.without(name).filter(is_new) {
                 left.push(constraint);

@@ -19,7 +19,7 @@ pub struct Settings {
     /// The service is a Compose project: the first folder is the project's, and the owners of files are not
     /// users of the host.
     pub is_project: bool,
-    /// The unit of the service. The stored settings of 0.4.0 lack it.
+    /// The unit of the service. The first release with volumes did not store it.
     #[serde(default)]
     pub unit: String,
 }
