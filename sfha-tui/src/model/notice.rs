@@ -49,8 +49,10 @@ pub fn write(notice: &Notice) -> String {
             (t!("alert-end-title", what = what), t!("alert-lasted", time = time, lasted = lasted), Vec::new())
         }
     };
-    let paragraphs =
-        [vec![verdict(notice), first], causes(notice), moves(notice), losses(notice), last, present(notice)];
+    // The start of an outage is only known roughly, so the events since then may be those of earlier work.
+    let events =
+        if notice.is_outage { Default::default() } else { [causes(notice), moves(notice), losses(notice)] };
+    let paragraphs = [&[vec![verdict(notice), first]][..], &events, &[last, present(notice)]].concat();
     let paragraphs =
         paragraphs.iter().filter(|it| !it.is_empty()).map(|it| it[..it.len().min(MAX_LINES)].join("\n"));
     format!("[{cluster}] {title}\n{}\n", Vec::from_iter(paragraphs).join("\n\n"))

@@ -14,7 +14,7 @@ use tokio::time::Instant;
 use super::{CHANGE_TIMEOUT, ask, call, end_or_explain, session, show, simulate, status};
 use crate::cli::Global;
 use crate::jobs::start::PROGRESS_DELAY;
-use crate::jobs::watch::{Look, Verdict};
+use crate::jobs::watch::{Look, STATUS_DELAY, Verdict};
 use crate::jobs::{MOVE_TIMEOUT, copies};
 use crate::model::concerns;
 use crate::text::paint::{self, Paint};
@@ -31,14 +31,21 @@ pub async fn failover(global: &Global, params: FailoverParams) -> Result<(), Pro
     if ask::asks(global) {
         confirm(global, &params).await?;
     }
-    // Once a VIP has moved, the status no longer names what has stayed behind. A confirmation has named it already.
-    let before = if ask::asks(global) { None } else { status(global).await.ok() };
+    let before = status(global).await.ok();
     let begun = Instant::now();
     let (outcome, takeovers) = explained(global, move_when_caught_up(global, &params)).await;
     let mut done: FailoverDone = match outcome {
         Ok(done) => done,
         Err(problem) if problem.is(ErrorCode::AlreadySo) => {
-            as_moves(takeovers, &params, begun).ok_or(problem)?
+            let wanted = takeovers.into_iter().filter(|it| params.to.as_ref() == Some(&it.to));
+            as_done(wanted.collect(), begun).ok_or(problem)?
+        }
+        Err(problem)
+            if let Some(before) = &before
+                && (problem.is(ErrorCode::NoDaemon) || problem == Problem::connection_lost()) =>
+        {
+            let moves = session(global).watch(|look| moves_since(before, &params, &look)).await?;
+            as_done(moves, begun).ok_or(problem)?
         }
         Err(problem) if problem.is(ErrorCode::StopFailed) => {
             return Err(with_remains(global, problem).await);
@@ -57,8 +64,10 @@ pub async fn failover(global: &Global, params: FailoverParams) -> Result<(), Pro
     if !super::carriers::routed(global, &names).await?.is_empty() {
         done.elapsed_ms += u64::try_from(accepted.elapsed().as_millis()).unwrap_or_default();
     }
+    // Once a VIP has moved, the status no longer names what has stayed behind. A confirmation has named it already.
     before
         .iter()
+        .filter(|_| !ask::asks(global))
         .flat_map(|it| concerns::left_behind(it, |name| names.contains(&name)))
         .for_each(super::note);
     show(global, &done, |done, paint| {
@@ -117,9 +126,32 @@ async fn explained<T>(global: &Global, moving: impl Future<Output = T>) -> (T, V
     (done, takeovers)
 }
 
-/// Reports as moves the takeovers that went to the node that the operator named; `None` if there are none.
-fn as_moves(mut moves: Vec<Moved>, params: &FailoverParams, begun: Instant) -> Option<FailoverDone> {
-    moves.retain(|it| params.to.as_ref() == Some(&it.to));
+/// Judges a move whose daemon has ended before its answer. The cluster goes on with the move. The result is empty unless
+/// all that the operator has named has moved.
+fn moves_since(before: &ClusterStatus, params: &FailoverParams, look: &Look<'_>) -> Verdict<Vec<Moved>> {
+    let holder = |status: &ClusterStatus, name: &str| status.works_on(name).map(|node| node.to_string());
+    let (mut moves, mut is_under_way) = (Vec::new(), false);
+    for name in before.readiness().map(|it| it.name) {
+        match (holder(before, name), holder(look.answer, name)) {
+            (Some(_), None) => is_under_way = true,
+            (from, Some(to)) if from.as_ref() != Some(&to) && params.to.iter().all(|it| *it == to) => {
+                moves.push(Moved { name: name.to_owned(), from, to });
+            }
+            _ => {}
+        }
+    }
+    let is_whole =
+        !moves.is_empty() && params.names.iter().all(|name| moves.iter().any(|it| it.name == *name));
+    match is_under_way {
+        false if is_whole => Verdict::Done(moves),
+        false if look.waited >= STATUS_DELAY => Verdict::Done(Vec::new()),
+        true if look.waited >= MOVE_TIMEOUT => Verdict::Done(Vec::new()),
+        _ => Verdict::QUIET,
+    }
+}
+
+/// `None` without any move.
+fn as_done(moves: Vec<Moved>, begun: Instant) -> Option<FailoverDone> {
     Some(FailoverDone {
         schema: SCHEMA,
         moved: moves.iter().map(|it| it.name.clone()).collect(),
@@ -269,4 +301,35 @@ fn held<'a>(status: &'a ClusterStatus, node: &str) -> Vec<(&'a str, Option<&'a R
     let services = status.services.iter().map(|service| (&service.name, &service.holder, &service.problem));
     let here = vips.chain(services).filter(|(_, holder, _)| holder.as_deref() == Some(node));
     here.map(|(name, _, problem)| (name.as_str(), problem.as_ref())).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use sfha_proto::status::VipState::{Active, Stopped};
+
+    use super::*;
+
+    #[test]
+    fn a_move_that_has_lost_its_daemon_is_judged_by_the_status() {
+        let with = |node: &str, state| {
+            let mut status: ClusterStatus = crate::fixtures::fixture("healthy");
+            (status.vips[0].holder, status.vips[0].state) = (Some(node.to_owned()), state);
+            status
+        };
+        let (before, params) =
+            (with("node1", Active), FailoverParams { to: Some("node2".into()), ..Default::default() });
+        let moved =
+            Moved { name: before.vips[0].name.clone(), from: Some("node1".into()), to: "node2".into() };
+        for (node, state, waited, expected) in [
+            ("node2", Active, Duration::ZERO, Verdict::Done(vec![moved])),
+            ("node2", Stopped, STATUS_DELAY, Verdict::QUIET),
+            ("node2", Stopped, MOVE_TIMEOUT, Verdict::Done(Vec::new())),
+            ("node1", Active, Duration::ZERO, Verdict::QUIET),
+            ("node1", Active, STATUS_DELAY, Verdict::Done(Vec::new())),
+            ("node3", Active, STATUS_DELAY, Verdict::Done(Vec::new())),
+        ] {
+            let look = Look { answer: &with(node, state), waited, now: Timestamp::UNIX_EPOCH };
+            assert_eq!(moves_since(&before, &params, &look), expected, "{node} {waited:?}");
+        }
+    }
 }
