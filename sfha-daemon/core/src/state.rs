@@ -75,6 +75,15 @@ pub struct Age {
     pub version: u64,
 }
 
+impl Age {
+    /// Orders states like their age, with one exception. A release that is too old drops the settings that it does not
+    /// know, so of two states with the same commands, the one that `is_whole` wins.
+    #[must_use]
+    pub fn rank(self, is_whole: bool) -> impl Ord {
+        (self.epoch, self.commands, is_whole, self)
+    }
+}
+
 /// An epoch whose successor, as far as a node knows, is not on a majority of the disks yet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LastEpoch {
@@ -86,7 +95,7 @@ pub struct LastEpoch {
 /// The replicated state.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClusterState {
-    /// The oldest [format](mod@format) that holds this state.
+    /// The format in which the last command has left this state.
     pub format: u32,
     /// Incremented when a quorate group has agreed on its state.
     pub epoch: u64,
@@ -404,6 +413,12 @@ impl ClusterState {
     pub fn age(&self) -> Age {
         let LastEpoch { epoch, commands } = self.agreed_epoch();
         Age { epoch, commands, begun: self.epoch, version: self.version }
+    }
+
+    /// Of two states, the one with the higher rank replaces the other.
+    #[must_use]
+    pub fn rank(&self) -> impl Ord + use<> {
+        self.age().rank(!Release::of_format(self.format).is_too_old())
     }
 
     fn agreed_epoch(&self) -> LastEpoch {

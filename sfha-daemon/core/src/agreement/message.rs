@@ -309,6 +309,9 @@ pub struct Hello {
     /// The newest format of the state that it reads.
     #[serde(default)]
     pub format: u32,
+    /// The format of its state; `None` from the previous release.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub state_format: Option<u32>,
     /// Age of its state.
     pub age: Age,
     /// Hash of its state.

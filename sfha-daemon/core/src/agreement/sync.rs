@@ -14,6 +14,8 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use sfha_proto::compat::Release;
+
 use crate::agreement::message::Hello;
 use crate::ids::{Member, NodeId, Round};
 
@@ -44,7 +46,7 @@ pub enum Sync {
 /// Result of a complete round.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RoundResult {
-    /// The member whose state wins: the newest, of several the one with the lowest id, old versions last.
+    /// The member whose state wins: the one of the highest rank, and of several the one with the lowest id.
     pub donor: Member,
     /// A member lacks that state.
     pub snapshot_needed: bool,
@@ -60,11 +62,14 @@ pub fn judge(view: &BTreeSet<Member>, hellos: &BTreeMap<Member, Hello>) -> Optio
     if !view.iter().all(|member| said.contains(&member.node)) {
         return None;
     }
-    let newest = hellos.values().map(|hello| hello.age).max()?;
-    let candidates = hellos.iter().filter(|(_, hello)| hello.age == newest);
-    // An older release has a state of the same age without the newer settings.
-    let (donor, best) = candidates.min_by_key(|(_, hello)| Reverse(hello.release()))?;
-    let same = |hello: &Hello| hello.age == newest && hello.hash == best.hash;
+    // All members have to choose the same donor, and the previous release does not look at the format of a state.
+    let are_formats_known = hellos.values().all(|it| it.release().is_too_old() || it.state_format.is_some());
+    let is_whole = |hello: &Hello| {
+        let format = hello.state_format.filter(|_| are_formats_known);
+        !format.map_or(hello.release(), Release::of_format).is_too_old()
+    };
+    let (donor, best) = hellos.iter().min_by_key(|(_, hello)| Reverse(hello.age.rank(is_whole(hello))))?;
+    let same = |hello: &Hello| hello.age == best.age && hello.hash == best.hash;
     Some(RoundResult { donor: *donor, snapshot_needed: !hellos.values().all(same) })
 }
 

@@ -431,7 +431,7 @@ impl Cluster {
 
     /// A node that has missed a change of the node list cannot join the group before it has the new `corosync.conf`.
     pub(super) fn state_fetched(&mut self, mut state: ClusterState, now: Time) {
-        if self.membership.group.member().is_none() && state.age() > self.state.age() {
+        if self.membership.group.member().is_none() && state.rank() > self.state.rank() {
             state.raise_epoch(self.state.epoch);
             self.replace_state(state, now);
             self.outbox.dirty.mark_all();

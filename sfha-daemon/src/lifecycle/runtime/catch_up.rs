@@ -79,8 +79,8 @@ async fn newer_state(
 fn newest(own: &ClusterState, me: NodeId, answers: Vec<ClusterState>) -> Option<ClusterState> {
     let accepted =
         answers.into_iter().filter(|state| state.cluster == own.cluster && state.nodes.contains_key(&me));
-    let newest = accepted.max_by_key(ClusterState::age)?;
-    (newest.age() > own.age()).then_some(newest)
+    let newest = accepted.max_by_key(ClusterState::rank)?;
+    (newest.rank() > own.rank()).then_some(newest)
 }
 
 #[cfg(test)]

@@ -35,7 +35,7 @@ fn a_cluster_that_is_stopped_upgraded_and_started_keeps_what_it_has_stored() {
     let folder = if has_volume { "--replicate /srv/site --size 512M --yes" } else { "" };
     sh(
         first,
-        &format!("mkdir /srv/site; echo kept >/srv/site/a; sfha service add site site.service {folder}"),
+        &format!("mkdir /srv/site; echo kept >/srv/site/a; sfha service add blog site.service {folder}"),
     );
     if has_database {
         on_all(&cluster, |node| database::install(node, "--wal-segsize=1").unwrap());
@@ -44,7 +44,7 @@ fn a_cluster_that_is_stopped_upgraded_and_started_keeps_what_it_has_stored() {
             .unwrap();
     }
     cluster.wait_active(WEB, &cluster.all(), MAX_WAIT).unwrap();
-    holder(&cluster, "site", &[]);
+    holder(&cluster, "blog", &[]);
     let watcher = cluster.lab().watch_address(ADDRESS.parse().unwrap()).unwrap();
     let history = || cluster.ask::<Value>(0, &["history", "--limit", "1000"]).unwrap()["events"].clone();
     let before = stored_state(&cluster, 0);
@@ -72,7 +72,7 @@ fn a_cluster_that_is_stopped_upgraded_and_started_keeps_what_it_has_stored() {
     };
     assert!(!events.is_empty() && events.iter().all(is_kept), "{events:?}\n{now}");
     if has_volume {
-        assert_eq!(sh(first, "sfha failover site --to node3 >&2; sfha status --wait 60s >&2"), "");
+        assert_eq!(sh(first, "sfha failover blog --to node3 >&2; sfha status --wait 60s >&2"), "");
         assert_eq!(sh(cluster.node(2), "cat /srv/site/a"), "kept\n");
     }
     if has_database {
@@ -131,5 +131,35 @@ fn a_node_that_was_left_running_is_named_and_never_a_second_holder() {
     upgrade_alone(2);
     says("sfha status", "All OK");
     assert_eq!(watcher.finish().unwrap().two_holders, Duration::ZERO);
+    cluster.down().unwrap();
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn a_node_that_returns_too_old_costs_no_setting_that_it_does_not_know() {
+    let cluster = old_nodes("upgrade-return");
+    cluster.form().unwrap();
+    let upgrade_stopped = |nodes: &[usize]| {
+        let each = || nodes.iter().map(|it| cluster.node(*it));
+        each().for_each(|node| drop(sh(node, "systemctl stop sfha")));
+        each().for_each(upgrade);
+        each().for_each(|node| drop(sh(node, "systemctl start sfha")));
+    };
+    cluster.node(1).cut().unwrap();
+    upgrade_stopped(&[0, 2]);
+    cluster.wait_in_step(&[0, 2], MAX_WAIT).unwrap();
+    sh(cluster.node(0), "sfha alert add hook http://10.77.0.3:8099/");
+    cluster.node(1).boot().unwrap();
+    let is_named = || sh(cluster.node(2), "sfha status --lang en || true").contains("too old");
+    wait_until("the old node", MAX_WAIT, is_named).unwrap();
+
+    // The old node leads from now on.
+    cluster.node(0).cut().unwrap();
+    stays("the old node", Duration::from_secs(8), is_named);
+    upgrade_stopped(&[1]);
+    cluster.wait_in_step(&[1, 2], MAX_WAIT).unwrap();
+    for node in [1, 2] {
+        sh(cluster.node(node), "sfha alert list | grep hook");
+    }
     cluster.down().unwrap();
 }

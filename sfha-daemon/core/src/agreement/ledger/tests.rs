@@ -15,6 +15,7 @@ fn hello(version: u64, holds: &[&str], slot: Option<Slot>) -> Hello {
         round: Round { by: member(1), count: 1 },
         program: String::new(),
         format: 5,
+        state_format: Some(5),
         age: Age { epoch: 1, commands: version, begun: 1, version },
         hash: String::new(),
         holds: holds.iter().map(|name| ((*name).to_owned(), key.clone())).collect(),

@@ -7,6 +7,7 @@ fn hello(epoch: u64, commands: u64, hash: &str) -> Hello {
         round: Round { by: Member { node: 1, pid: 1 }, count: 1 },
         program: String::new(),
         format: 5,
+        state_format: Some(5),
         age: Age { epoch, commands, begun: epoch, version: 10 },
         hash: hash.to_owned(),
         holds: BTreeMap::new(),
@@ -54,9 +55,25 @@ fn the_newest_state_wins_and_is_sent_to_the_others() {
 
 #[test]
 fn a_state_without_newer_settings_does_not_win() {
-    let old = Hello { format: 4, ..hello(1, 1, "x") };
+    let old = Hello { format: 4, state_format: None, ..hello(1, 1, "x") };
     assert_eq!(judged(&[old.clone(), hello(1, 1, "y"), hello(1, 1, "y")]), Some((2, true)));
     assert_eq!(judged(&[old, hello(0, 9, "y")]), Some((1, true)));
+}
+
+#[test]
+fn a_state_that_an_old_release_has_written_does_not_win_after_its_upgrade() {
+    let reduced = |commands| Hello { state_format: Some(4), ..hello(1, commands, "x") };
+    let mut begun_alone = reduced(1);
+    (begun_alone.age.begun, begun_alone.age.version) = (2, 11);
+    let of_previous = Hello { state_format: None, ..hello(1, 1, "y") };
+    for (hellos, donor) in [
+        ([reduced(1), hello(1, 1, "y")], 2),
+        ([begun_alone, hello(1, 1, "y")], 2),
+        ([reduced(2), hello(1, 1, "y")], 1),
+        ([reduced(1), of_previous], 1),
+    ] {
+        assert_eq!(judged(&hellos), Some((donor, true)), "{hellos:?}");
+    }
 }
 
 #[test]

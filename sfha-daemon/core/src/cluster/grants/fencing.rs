@@ -363,10 +363,10 @@ impl Grants {
         }
         let mut counts: BTreeMap<NodeId, u32> =
             cx.membership.daemons().iter().copied().map(|node| (node, 0)).collect();
-        for slot in self.ledger.slots.values() {
-            if let Slot::Held { node, .. } = slot
-                && let Some(count) = counts.get_mut(node)
-            {
+        // A member that is too old takes what is free, although this ledger gives it to no node.
+        let old = cx.membership.rounds.old_member().map(|(node, _)| node);
+        for name in self.ledger.slots.keys() {
+            if let Some(count) = self.ledger.holder(name).or(old).and_then(|node| counts.get_mut(&node)) {
                 *count += 1;
             }
         }

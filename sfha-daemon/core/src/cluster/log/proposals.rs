@@ -168,18 +168,15 @@ impl Proposals {
         let Some(me) = cx.membership.group.member().filter(|_| cx.membership.rounds.is_in_step()) else {
             return;
         };
+        // A node that is too old may have joined since the operator asked.
+        if let Some(failure) = cx.membership.old_member(cx) {
+            for (_, own) in self.open.extract_if(.., |_, own| !own.sent && own.request.is_some()) {
+                own.request.into_iter().for_each(|request| out.answer(request, Err(failure.clone())));
+            }
+        }
         let coordinates = cx.membership.is_coordinator();
         let unsent = self.open.iter().filter(|(_, own)| !own.sent && applies(cx, &own.command));
         let due: Vec<u64> = unsent.map(|(seq, _)| *seq).collect();
-        for seq in &due {
-            // A node that is too old may have joined since the operator asked.
-            if let Some(Proposal { request: Some(request), .. }) = self.open.get(seq)
-                && let Some(failure) = cx.membership.old_member(cx)
-            {
-                out.answer(*request, Err(failure));
-                self.open.remove(seq);
-            }
-        }
         for (seq, proposal) in &mut self.open {
             if due.contains(seq) {
                 if let Some(by) = proposal.by.clone() {

@@ -10,6 +10,10 @@ use crate::state::command::Command;
 
 /// Whether the group applies such a command now. The same on all members at the same point of the order.
 pub(crate) fn applies(cx: &GroupContext<'_>, command: &Command) -> bool {
+    // Without the disks of the others, a minority that is too old cannot make its reduced state the newest.
+    if cx.membership.rounds.old_member().is_some() {
+        return false;
+    }
     cx.membership.rounds.is_established()
         || match command {
             Command::BeginEpoch { .. } => cx.membership.rounds.is_confirmed() && !cx.state.is_provisional(),

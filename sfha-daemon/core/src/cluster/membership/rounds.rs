@@ -274,7 +274,7 @@ impl Rounds {
         self.versions.iter().filter(|(_, it)| it.release.is_too_old()).map(|(node, it)| (*node, it))
     }
 
-    pub(super) fn old_member(&self) -> Option<(NodeId, &Versions)> {
+    pub(crate) fn old_member(&self) -> Option<(NodeId, &Versions)> {
         self.old_nodes().find(|(node, _)| self.daemons.contains(node))
     }
 }

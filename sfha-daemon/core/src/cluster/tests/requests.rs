@@ -210,6 +210,7 @@ fn a_goal_that_is_gone_is_not_gone_to_when_it_is_back() {
 fn every_request_is_refused_while_a_member_is_too_old() {
     let mut lab = Lab::new(3);
     lab.kill(3);
+    let age = lab.disks[&1].age();
     lab.old.insert(3);
     lab.start(3);
     lab.propose(1, 1, add_vip("c", 102));
@@ -220,6 +221,7 @@ fn every_request_is_refused_while_a_member_is_too_old() {
         let named = (&failure.details["name"], &failure.details["program"]);
         assert_eq!((failure.code, named), (ErrorCode::NodeOutdated, (&"n3".into(), &"0.4.0".into())));
     }
+    assert_eq!(lab.disks[&1].age(), age, "no epoch begins beside it");
     lab.leave(3);
     lab.propose(1, 3, add_vip("c", 102));
     assert!(lab.applied(3), "its daemon has stopped");

@@ -19,6 +19,7 @@ impl View<'_> {
             round,
             program: self.program.to_owned(),
             format: Release::CURRENT.format(),
+            state_format: Some(self.state.format),
             age: self.state.age(),
             hash: self.state.hash(),
             holds: self.local.held.keys(self, now),
