@@ -39,7 +39,11 @@ fn cluster(name: &'static str) -> Fake {
             result(request, json!([open]))
         }
         "failover" => {
-            result(request, json!({"schema": 1, "moved": ["web"], "to": "node2", "elapsed_ms": 412}))
+            let moves = [json!({"name": "web", "from": "node1", "to": "node2"})];
+            result(
+                request,
+                json!({"schema": 1, "moved": ["web"], "to": "node2", "elapsed_ms": 412, "moves": moves}),
+            )
         }
         "vip.announce" => result(request, json!({"schema": 1, "announced": ["web"]})),
         "init" => {

@@ -86,7 +86,7 @@ mod tests {
         let mut status = World::new(Size::Small, jiff::Timestamp::now()).status();
         let before = concerns(&status, false);
         for (index, node) in status.nodes.iter_mut().enumerate() {
-            node.program = Some(format!("0.{index}.0"));
+            node.program = Some(format!("0.6.{index}"));
         }
         assert_eq!(concerns(&status, false).len(), before.len() + 1);
         assert_eq!(concerns(&status, true), before);

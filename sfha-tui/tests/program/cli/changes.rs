@@ -95,9 +95,10 @@ fn on_a_terminal_a_failover_shows_what_moves_and_asks() {
             _ => result(request, json!({"schema": 1, "moved": ["web"], "to": "node2", "elapsed_ms": 4})),
         }
     });
-    for (answer, exit, methods) in
-        [("n", 1, vec!["simulate", "status"]), ("o", 0, vec!["simulate", "status", "failover", "status"])]
-    {
+    for (answer, exit, methods) in [
+        ("n", 1, vec!["simulate", "status"]),
+        ("o", 0, vec!["simulate", "status", "status", "failover", "status"]),
+    ] {
         let before = fake.requests().len();
         let mut dialogue = terminal::start(&fake, "failover");
         dialogue.expect("web");

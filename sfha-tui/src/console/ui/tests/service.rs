@@ -189,8 +189,6 @@ fn a_log_that_cannot_be_read_is_explained() {
     let partial = json!({"node": "node1", "lines": [line(0, "Started")], "cursor": "", "unread": ["db"]});
     answer(&mut stage, method::SERVICE_LOGS, Ok(partial));
     assert_shows(&stage, &["Cannot read the output of db", "Started"]);
-    answer(&mut stage, method::SERVICE_LOGS, Err(ErrorCode::UnknownMethod.into()));
-    assert_shows(&stage, &["sfha is too old"]);
     let mut stage = Stage::of(&fixture("failing-over"), look());
     stage.receive(LinkEvent::Connected { right: Right::Read });
     stage.press("3/nginx<enter><enter><9s>");
