@@ -18,8 +18,8 @@ test_of() {
 
 # run_tests TEST...
 run_tests() {
-	of_sim=$(printf '%s\n' "$@" | sed '/^drivers::/d; /^cluster::/d; /^probing::/d')
-	of_core=$(printf '%s\n' "$@" | sed -n '/^cluster::/p; /^probing::/p')
+	of_sim=$(printf '%s\n' "$@" | sed '/^drivers::/d; /^agreement::/d; /^cluster::/d; /^probing::/d')
+	of_core=$(printf '%s\n' "$@" | sed -n '/^agreement::/p; /^cluster::/p; /^probing::/p')
 	of_drivers=$(printf '%s\n' "$@" | sed -n 's/^drivers:://p')
 	# shellcheck disable=SC2086 # lists of names
 	{

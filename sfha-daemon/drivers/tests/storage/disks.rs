@@ -118,6 +118,9 @@ fn synced_writes_into_scattered_reservations_survive_a_power_cut() {
         unit.megabytes.set(megabytes);
         unit.import("true");
         unit.lead(1);
+        // Newer kernels replay such a log, so the power cut alone would not show that it is on.
+        let options = unit.host.sh(&format!("findmnt --noheadings --output FS-OPTIONS {TOP}"));
+        assert_eq!(options.contains("notreelog"), megabytes == 1000, "{options}");
         // Stop the process of the volume, so that no snapshot commits the writes or keeps the deleted files.
         unit.in_folder(&format!(
             "pkill -STOP -x sfhad
