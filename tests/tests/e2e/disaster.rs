@@ -9,7 +9,7 @@ use sfha_tests::lab::wait_until;
 const BACKUP: &str = "/root/node1.backup";
 
 /// Deletes all cluster files of a node, as the loss of its disk would.
-const WIPE_NODE: &str = "systemctl disable --quiet --now sfha; systemctl stop corosync sfha-wg
+pub const WIPE_NODE: &str = "systemctl disable --quiet --now sfha; systemctl stop corosync sfha-wg
     ip link del wg-sfha 2>/dev/null || true
     rm -rf /etc/sfha /var/lib/sfha /run/sfha/* /etc/corosync/corosync.conf /etc/corosync/authkey /var/lib/corosync/*";
 

@@ -82,9 +82,14 @@ fn check_redis(debian: Debian) {
 
 /// Makes a Redis without persistence on the first two nodes the service `cache`. It has 100 keys.
 pub fn replicate_volatile(cluster: &Cluster, debian: Debian) {
+    replicate(cluster, debian, "save \"\"");
+}
+
+/// Makes a Redis with one more `setting` on the first two nodes the service `cache`. It has 100 keys.
+pub fn replicate(cluster: &Cluster, debian: Debian, setting: &str) {
     for node in &cluster.lab().nodes()[..2] {
         install(node, debian);
-        node.sh("printf 'bind * -::*\\nrequirepass SECRET\\nsave \"\"\\n' >>/etc/redis/redis.conf; systemctl start redis-server").unwrap();
+        node.sh(&format!("printf 'bind * -::*\\nrequirepass SECRET\\n{setting}\\n' >>/etc/redis/redis.conf; systemctl start redis-server")).unwrap();
         node.sync_disk().unwrap();
     }
     add_keys(cluster.node(0), "first");

@@ -6,11 +6,13 @@ use std::time::Duration;
 use serde_json::Value;
 use sfha_tests::cluster::{Cluster, MAX_WAIT, package};
 use sfha_tests::database::{self, sql, wait_in_sync};
-use sfha_tests::lab::{Lab, LabOptions, Node, wait_until};
+use sfha_tests::lab::{Debian, Lab, LabOptions, Node, wait_until};
 
 use super::{add_two_roles, old_nodes, previous, stored_state, upgrade};
 use crate::common::{WEB, stays};
+use crate::disaster::WIPE_NODE;
 use crate::recipes::{holder, on_all};
+use crate::redis;
 
 /// The database has the usual one.
 const ADDRESS: &str = "10.77.0.101";
@@ -42,12 +44,14 @@ fn a_cluster_that_is_stopped_upgraded_and_started_keeps_what_it_has_stored() {
         database::replicate(&cluster, "").unwrap();
         sql(cluster.node(wait_in_sync(&cluster, &cluster.all()).unwrap()), "create table kept as select 7")
             .unwrap();
+        redis::replicate(&cluster, Debian::Bookworm, "save 3600 1");
     }
     cluster.wait_active(WEB, &cluster.all(), MAX_WAIT).unwrap();
     holder(&cluster, "blog", &[]);
     let watcher = cluster.lab().watch_address(ADDRESS.parse().unwrap()).unwrap();
     let history = || cluster.ask::<Value>(0, &["history", "--limit", "1000"]).unwrap()["events"].clone();
     let before = stored_state(&cluster, 0);
+    sh(first, "sfha backup /root/old.backup");
     let events: Value = serde_json::from_str(&sh(first, "sfha --json history --limit 1000")).unwrap();
 
     fs::copy(package().unwrap(), first.disk().join("root/new.deb")).unwrap();
@@ -68,7 +72,7 @@ fn a_cluster_that_is_stopped_upgraded_and_started_keeps_what_it_has_stored() {
     }
     let (now, events) = (history(), events["events"].as_array().unwrap());
     let is_kept = |old: &Value| {
-        now.as_array().unwrap().iter().any(|it| ["at_ms", "kind"].iter().all(|key| it[key] == old[key]))
+        now.as_array().unwrap().iter().any(|it| ["time", "kind"].iter().all(|key| it[key] == old[key]))
     };
     assert!(!events.is_empty() && events.iter().all(is_kept), "{events:?}\n{now}");
     if has_volume {
@@ -81,12 +85,21 @@ fn a_cluster_that_is_stopped_upgraded_and_started_keeps_what_it_has_stored() {
             sql(cluster.node(wait_in_sync(&cluster, &cluster.all()).unwrap()), "table kept").unwrap(),
             "7"
         );
+        assert_eq!([0, 1].map(|node| redis::redis(cluster.node(node), "get first100")), ["x"; 2]);
     }
     // The daemons know each other by the stored keys, and the state takes what is newer.
     let _: Value = cluster.ask(0, &["rotate-secrets"]).unwrap();
     add_two_roles(&cluster);
     holder(&cluster, "app", &[]);
     assert_eq!(watcher.finish().unwrap().two_holders, Duration::ZERO);
+
+    // All machines lose their cluster, and the first one gets it back from the old release's backup.
+    [1, 2].into_iter().for_each(|node| cluster.node(node).cut().unwrap());
+    first.sh(WIPE_NODE).unwrap();
+    sh(first, "sfha restore /root/old.backup --alone --yes");
+    cluster.wait_active(WEB, &[0], MAX_WAIT).unwrap();
+    let names = |state: &Value| Vec::from_iter(state["services"].as_object().unwrap().keys().cloned());
+    assert_eq!(names(&stored_state(&cluster, 0)), names(&before));
     cluster.down().unwrap();
 }
 
