@@ -111,7 +111,7 @@ pub enum Trouble {
     Space(String),
     /// A copy of this service is behind, or is unfit.
     Copy(String),
-    /// This resource would not survive the loss of its node.
+    /// This resource would not survive the loss of its node. Or this node is too old, so that nothing is taken over.
     Unprotected(String),
     /// The quorum device does not vote.
     Device,

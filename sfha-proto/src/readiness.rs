@@ -161,7 +161,7 @@ pub struct Readiness<'a> {
 }
 
 impl Readiness<'_> {
-    /// False without quorum, and in the status of an older version.
+    /// False without quorum.
     #[must_use]
     pub fn is_known(&self) -> bool {
         !self.ready_on.is_empty() || !self.not_ready.is_empty()

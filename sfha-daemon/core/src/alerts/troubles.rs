@@ -58,7 +58,7 @@ fn trouble(fault: &Fault<'_>, status: &ClusterStatus, met: &BTreeSet<String>) ->
                 if is_planned(status, &node.name) { OVERDUE } else { time },
             ))
         }
-        Fault::TooOld(node) => Some((Trouble::Node(node.name.clone()), PASSING)),
+        Fault::TooOld(node) => Some((Trouble::Unprotected(node.name.clone()), PASSING)),
         Fault::DiskFull(node) | Fault::DiskFailed(node) | Fault::DiskStalled(node) => {
             Some((Trouble::Disk(node.name.clone()), PASSING))
         }

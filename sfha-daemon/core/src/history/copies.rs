@@ -79,7 +79,7 @@ impl Tracker {
                 .entry((service.name.clone(), copy.node.clone()))
                 .or_insert_with(|| reported.clone());
             let new = Vec::from_iter(reported.iter().filter(|it| !known.contains(it)));
-            // A report that an older member has passed on lists no deletions, and must not erase the known ones.
+            // A report without deletions must not erase the known ones.
             if !new.is_empty() {
                 known.clone_from(reported);
             }

@@ -51,7 +51,10 @@ pub fn judge(status: &ClusterStatus) -> (PluginState, String) {
     let text = if concerns.is_empty() {
         t!("all-well", nodes = status.nodes.len(), vips = serving(status))
     } else {
-        concerns.iter().map(|concern| concern.text.as_str()).collect::<Vec<_>>().join(" ")
+        // A concern that ends with a command has no full stop.
+        let joined =
+            |all: String, next: String| format!("{all}{} {next}", if all.ends_with('.') { "" } else { ";" });
+        concerns.into_iter().map(|it| it.text).reduce(joined).unwrap_or_default()
     };
     let about = if status.cluster.is_empty() {
         text

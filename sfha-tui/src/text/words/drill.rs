@@ -93,7 +93,7 @@ pub fn outcome(trial: &Trial) -> Sentence {
 /// proof, and the services that have none there.
 pub fn proofs(services: &[ServiceStatus], now: Timestamp) -> Vec<String> {
     let mut by_node = BTreeMap::<&str, Vec<&ServiceStatus>>::new();
-    // Skip services without any proof: an older daemon reports none.
+    // A service that has run well nowhere yet says nothing about a node.
     for service in services.iter().filter(|it| !it.proven_on.is_empty()) {
         let is_meant = |it: &&sfha_proto::readiness::NotReady| {
             !it.reason.is_expected() || it.reason == Obstacle::Standby

@@ -1,15 +1,17 @@
 //! The safety line: what the cluster still survives, and what protects it.
 
+use sfha_proto::findings::{Fault, findings};
 use sfha_proto::safety::{CriticalSite, SiteCause};
 use sfha_proto::status::{ClusterStatus, HoldRule};
 
 use super::Tone;
 use crate::text::t;
 
-/// A warning if one more failure could stop everything or leave a resource on two nodes. `None` without quorum.
+/// A warning if one more failure could stop everything or leave a resource on two nodes. `None` without quorum, or beside a node that is too old.
 pub fn line(status: &ClusterStatus) -> Option<(Tone, String)> {
     let safety = status.assess_safety();
-    let count = safety.failures_survived.filter(|_| status.quorum.quorate)?;
+    let has_old_node = findings(status).iter().any(|it| matches!(it.fault, Fault::TooOld(_)));
+    let count = safety.failures_survived.filter(|_| status.quorum.quorate && !has_old_node)?;
     let fencing = match (status.fencing.enabled, safety.fencing) {
         (false, _) => t!("safety-no-fencing"),
         (true, false) => t!("safety-dry-run"),

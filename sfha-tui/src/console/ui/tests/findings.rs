@@ -23,8 +23,33 @@ fn alert(status: &ClusterStatus, troubles: &[Trouble], occasion: Occasion, is_ou
         ended: Some(90),
         is_outage,
         status: status.clone(),
-        events: Vec::new(),
+        events: serde_json::from_value(json!([{
+            "id": 1, "time": "1970-01-01T00:00:00Z", "kind": "vip-moved", "level": "info", "seen_by": "a",
+            "chain": 1, "resource": "moved", "from": "a", "to": "b",
+        }]))
+        .unwrap(),
     })
+}
+
+fn first_alert(status: &ClusterStatus) -> String {
+    let (world, book, mut tracker) = (stage::small(), Book::default(), Tracker::default());
+    let step = (0..100).find_map(|second| {
+        let now = Time::default() + Duration::from_secs(second);
+        tracker.observe(world.state(), status, &book, now);
+        tracker.next(status, &book, now)
+    });
+    let Some(Step::Begin { troubles, .. }) = step else { panic!("no incident: {step:?}") };
+    alert(status, &Vec::from_iter(troubles), Occasion::Begin, false)
+}
+
+#[test]
+fn a_node_that_is_too_old_is_not_reported_as_lost() {
+    i18n::set(Lang::English);
+    let mut status = fixture("healthy");
+    status.nodes[1].program = Some("0.4.0".to_owned());
+    let message = first_alert(&status);
+    assert!(message.contains("Incident: no safe takeover") && message.contains("upgrade it"), "{message}");
+    assert!(!show::status(&status, Paint { colour: false, utf8: true }).contains("Tolerates"));
 }
 
 #[test]
@@ -43,14 +68,7 @@ fn writes_that_wait_are_in_the_status_the_console_and_an_alert() {
     let console = super::incident::words(&Stage::of(&status, look()), 160, 40);
     assert!(console.contains("You have to act. Out of service: ledger."), "{console}");
 
-    let (world, book, mut tracker) = (stage::small(), Book::default(), Tracker::default());
-    let step = (0..100).find_map(|second| {
-        let now = Time::default() + Duration::from_secs(second);
-        tracker.observe(world.state(), &status, &book, now);
-        tracker.next(&status, &book, now)
-    });
-    let Some(Step::Begin { troubles, .. }) = step else { panic!("no incident: {step:?}") };
-    let message = alert(&status, &Vec::from_iter(troubles), Occasion::Begin, false);
+    let message = first_alert(&status);
     assert!(message.contains("Incident: failure of ledger") && message.contains(sentence), "{message}");
 }
 
@@ -77,4 +95,7 @@ fn the_alert_of_an_outage_says_how_long_it_has_lasted() {
         message.contains("outage of the whole cluster\n") && message.contains("up to 1m 30s"),
         "{message}"
     );
+    // A move before the outage may have been planned.
+    let other = alert(&fixture("healthy"), &[Trouble::Quorum], Occasion::End, false);
+    assert!(other.contains("moved") && !message.contains("moved"), "{other}{message}");
 }
