@@ -80,13 +80,11 @@ service-container = { $problem ->
         [waiting] container { $name } waits for another container
         [no-data] container { $name } lacks its files
         [no-image] container { $name } waits for the image that last wrote its files
-        [emptied] a Docker volume of container { $name } was emptied while it was down
        *[unhealthy] container { $name } is unhealthy
     }
 service-containers-stopped = to start it, use Docker or “sfha service restart { $name }”
 service-containers-docker-stopped = it starts again with “systemctl start docker” on its node, but not during maintenance
 service-containers-not-in-project = put its COMPOSE_PROFILES or COMPOSE_FILE into the project's .env and restart the service, or remove the container
-service-containers-emptied = restore a snapshot from “sfha volume list”, or run “docker compose up” to start { $name } on the volume as it is
 service-containers-no-image = sfha is trying to fetch it; if no node or registry has it, load the image that “sfha service logs { $name }” names, or restore a snapshot of another version
 service-containers-removed = to bring it back, use Compose; if the project is gone for good, run “sfha service remove { $name }”
 project-no-symlink = this path has to be a symbolic link to
@@ -581,6 +579,7 @@ cancelled = Cancelled: nothing was changed.
 error-prefix = Error:
 connection-lost = The daemon closed the connection before replying. The request may have succeeded.
 connection-lost-next = Check the state with “sfha status” and the log with “sfha logs”.
+failover-interrupted = The daemon has restarted during the move, and not all resources have reached their new node.
 daemon-outdated = The daemon still runs sfha { $version }, which is too old for this command.
 daemon-outdated-next = Run “systemctl stop sfha” on all nodes, upgrade them, and start them again.
 protocol-mismatch = Incompatible versions: the daemon ({ $version }) uses protocol { $theirs }, this command { $ours }.

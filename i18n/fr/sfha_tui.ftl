@@ -82,13 +82,11 @@ service-container = { $problem ->
         [waiting] conteneur { $name } en attente d’un autre conteneur
         [no-data] conteneur { $name } privé de ses fichiers
         [no-image] conteneur { $name } en attente de l’image qui a écrit ses fichiers en dernier
-        [emptied] volume Docker vidé pendant l’arrêt du conteneur { $name }
        *[unhealthy] contrôle de santé du conteneur { $name } en échec
     }
 service-containers-stopped = pour le démarrer, utilisez Docker ou « sfha service restart { $name } »
 service-containers-docker-stopped = il redémarre avec « systemctl start docker » sur son nœud, sauf en maintenance
 service-containers-not-in-project = mettez COMPOSE_PROFILES ou COMPOSE_FILE dans le .env du projet et redémarrez le service, ou supprimez le conteneur
-service-containers-emptied = restaurez un instantané de « sfha volume list », ou lancez « docker compose up » pour démarrer { $name } sur le volume tel quel
 service-containers-no-image = sfha tente de la récupérer ; si aucun nœud ni registre ne l’a, chargez l’image qu’indique « sfha service logs { $name } », ou restaurez un instantané d’une autre version
 service-containers-removed = pour le recréer, utilisez Compose ; si le projet est abandonné, lancez « sfha service remove { $name } »
 project-no-symlink = ce chemin doit être un lien symbolique vers
@@ -597,6 +595,7 @@ cancelled = Annulé : rien n’a changé.
 error-prefix = Erreur :
 connection-lost = Connexion coupée par le démon avant sa réponse. La demande a peut-être abouti.
 connection-lost-next = Vérifiez l’état avec « sfha status » et le journal avec « sfha logs ».
+failover-interrupted = Le démon a redémarré pendant la bascule, et certaines ressources n’ont pas atteint leur nouveau nœud.
 daemon-outdated = Le démon est encore en version { $version }, trop ancienne pour cette commande.
 daemon-outdated-next = Lancez « systemctl stop sfha » sur tous les nœuds, mettez-les à jour, puis redémarrez-les.
 protocol-mismatch = Versions incompatibles : le démon ({ $version }) utilise le protocole { $theirs }, cette commande le { $ours }.

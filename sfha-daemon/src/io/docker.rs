@@ -348,19 +348,8 @@ async fn listed(label: String) -> io::Result<Vec<Listed>> {
 }
 
 async fn with_labels(labels: &[String]) -> io::Result<Vec<Listed>> {
-    matching(&json!({"label": labels})).await
-}
-
-async fn matching(filter: &Value) -> io::Result<Vec<Listed>> {
-    let path = format!("/containers/json?all=1&filters={}", escaped(&filter.to_string()));
+    let path = format!("/containers/json?all=1&filters={}", escaped(&json!({"label": labels}).to_string()));
     Ok(get(&path).await?.unwrap_or_default())
-}
-
-/// The containers that have a volume, except those with which sfha keeps it from a prune.
-pub async fn users_of_volume(name: &str) -> io::Result<Vec<Listed>> {
-    let mut all = matching(&json!({"volume": [name]})).await?;
-    all.retain(|it| !it.labels.contains_key(KEEPER_MARK));
-    Ok(all)
 }
 
 /// With or without a project.

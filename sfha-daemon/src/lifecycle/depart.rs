@@ -15,6 +15,7 @@ use sfha_core::cluster::may_stop_first;
 use sfha_proto::Failure;
 use tracing::{info, warn};
 
+use crate::actuators::compose::remove_keepers;
 use crate::background::qdevice::certificate;
 use crate::error::describe;
 use crate::io::netlink::Netlink;
@@ -66,6 +67,11 @@ pub async fn clean_up(marker: &Marker, rest: Rest, paths: &Paths, systemd: &Syst
     }
     if let Err(error) = systemd.stop(GUARD).await {
         warn!(error = describe(&error), "the guard of services is not stopped");
+    }
+    if paths.project_data().exists()
+        && let Err(error) = remove_keepers().await
+    {
+        warn!(%error, "the containers that keep Docker volumes from a prune stay");
     }
     files::remove(&paths.leases())?;
     if let Err(failure) = files::remove(&paths.sysctl()) {

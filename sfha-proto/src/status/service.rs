@@ -152,8 +152,6 @@ crate::code::codes! {
         NoData = "no-data",
         /// It waits for the image that has last written its files.
         NoImage = "no-image",
-        /// One of its replicated Docker volumes was emptied while sfha had it down, as a prune does. sfha does not start it.
-        Emptied = "emptied",
     }
 }
 
@@ -167,7 +165,7 @@ impl ContainerProblem {
     /// Whether the start of its project has left the container out.
     #[must_use]
     pub fn has_not_started(&self) -> bool {
-        matches!(self, Self::NotStarted | Self::Waiting | Self::NoData | Self::NoImage | Self::Emptied)
+        matches!(self, Self::NotStarted | Self::Waiting | Self::NoData | Self::NoImage)
     }
 }
 

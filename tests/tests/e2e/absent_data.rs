@@ -142,9 +142,8 @@ impl Scene {
     }
 
     fn a_prune_costs_a_waiting_container_no_file(&self) {
-        let keeper = "/usr/bin/docker ps --filter volume=photos_marks | grep sfha-keeps";
-        self.wait("a keeper", || self.0.node(1).sh(keeper).is_ok());
         self.run(1, "docker system prune --volumes --force");
+        self.says(1, "! docker volume rm photos_marks 2>&1", "read-only file system");
         self.says(1, "cat /var/lib/docker/volumes/photos_marks/_data/a", "marked");
     }
 
@@ -214,6 +213,15 @@ impl Scene {
         self.wait_running(1, "wiki", "");
     }
 
+    fn a_node_that_leaves_has_no_keeper(&self) {
+        let keeper = "/usr/bin/docker ps --all --filter volume=wiki_pages | grep sfha-keeps";
+        self.0.lab().isolate(0).unwrap();
+        self.0.node(0).boot().unwrap();
+        self.wait("its keeper", || self.0.look(0).is_some() && self.0.node(0).sh(keeper).is_ok());
+        self.run(0, "sfha leave --force --yes");
+        self.wait("no keeper", || self.0.node(0).sh(keeper).is_err());
+    }
+
     fn a_smaller_spare_is_not_ready(&self) {
         for (keys, reason, name) in [
             ("cpus: 4096", Obstacle::TooFewProcessors, "4096"),
@@ -251,4 +259,5 @@ fn no_container_starts_without_its_data() {
     scene.the_projects_return_to_their_data();
     scene.a_removal_starts_no_waiting_container_and_names_the_anonymous_volume();
     scene.a_cold_start_waits_even_without_a_record();
+    scene.a_node_that_leaves_has_no_keeper();
 }

@@ -442,7 +442,7 @@ fn a_container_that_is_down_keeps_its_volumes_and_its_image_on_debian_13() {
     let mut home = Home::new("unused", UNUSED);
     home.run("sfha status --wait 2m");
     a_prune_follows_a_restart_of_docker_and_a_crash(&home);
-    no_container_starts_on_a_volume_that_a_prune_has_emptied(&home);
+    no_prune_empties_a_replicated_volume(&mut home);
     a_profile_that_would_stay_behind_is_named(&home);
     a_prune_of_the_idle_server_spares_what_has_stayed_there(&mut home);
     a_stopped_container_waits_for_the_image_of_its_migration(&mut home);
@@ -456,42 +456,41 @@ fn a_prune_follows_a_restart_of_docker_and_a_crash(home: &Home) {
 
     let rows = home.run("docker volume inspect --format '{{.Mountpoint}}' site_rows").trim().to_owned();
     home.run(&format!("touch {rows}/crash; kill -KILL $(docker inspect --format '{{{{.State.Pid}}}}' loop)"));
-    home.wait_for(home.holder, &format!("test {KEEPERS} = 1"));
     home.wait_for(home.holder, &format!("({PRUNE}) | grep {}", before.lines().nth(1).unwrap()));
     home.run(&format!("rm {rows}/crash"));
     home.wait("the new container", || home.runs("loop"));
     home.wait_problems("site", &[]);
     assert_eq!(home.run("for it in web loop; do docker exec $it cat /kept/note; done"), "kept\nkept\n");
-    home.wait_for(home.holder, &format!("test {KEEPERS} = 0"));
     home.has_no_failure();
 }
 
-fn no_container_starts_on_a_volume_that_a_prune_has_emptied(home: &Home) {
-    let notes = || home.run("for it in web loop; do docker exec $it cat /kept/note; done");
-    let restore = || {
-        home.wait_problems("site", &["loop emptied", "web emptied"]);
-        assert!(!home.runs("web") && !home.runs("loop"));
-        home.run("sfha status | grep 'was emptied while'; sfha service logs site | grep site_pages");
-        home.run(&format!("sfha volume restore site $({LAST_STOP}) --yes"));
+fn no_prune_empties_a_replicated_volume(home: &mut Home) {
+    let has_its_files = |home: &Home| {
         home.wait_problems("site", &[]);
-        assert_eq!(notes(), "kept\nkept\n");
+        assert_eq!(home.run("for it in web loop; do docker exec $it cat /kept/note; done"), "kept\nkept\n");
+        home.run(&format!("test {KEEPERS} = 0"));
     };
-
     // The volumes are mounted, and the project's unit has yet to run.
     let hook = "/etc/systemd/system/sfha-compose@.service.d";
-    home.run(&format!(
-        "mkdir -p {hook}; printf '[Service]\\nExecStartPre=-+sh -c \"rm /root/armed && {{ {PRUNE}; }}\"\\n' >{hook}/prune.conf
-         systemctl daemon-reload; touch /root/armed; sfha service restart site || true"
-    ));
-    restore();
+    let arm = format!(
+        "mkdir -p {hook}; printf '[Service]\\nExecStartPre=+sh -c \"{PRUNE}; touch /root/pruned\"\\n' >{hook}/prune.conf
+         systemctl daemon-reload"
+    );
+    let disarm = format!("rm -r /root/pruned {hook}; systemctl daemon-reload");
+    home.run(&format!("{arm}; sfha service restart site; {disarm}"));
+    has_its_files(home);
 
-    // sfha has looked at the volumes, and Compose has yet to create the containers.
-    home.run(&format!(
-        "rm -r {hook}; systemctl daemon-reload; compose=/usr/libexec/docker/cli-plugins/docker-compose; mv $compose /root/compose
-         printf '#!/bin/sh\\ncase \"$*\" in *\" up \"*) rm /root/armed && {{ {PRUNE}; }} >&2;; esac\\nexec /root/compose \"$@\"\\n' >$compose
-         chmod +x $compose; touch /root/armed; sfha service restart site || true; mv /root/compose $compose"
-    ));
-    restore();
+    // The other server takes over, and is then alone while its service is stopped.
+    home.run_on(1 - home.holder, &arm);
+    home.wait_copied("site");
+    home.cut_power();
+    has_its_files(home);
+    home.run(&format!("{disarm}; sfha service stop site --yes"));
+    home.wait_for(home.holder, "touch /srv/site/data/edit");
+    home.run(&format!("{PRUNE}; ! docker volume rm site_rows; sfha service start site"));
+    has_its_files(home);
+    home.boot_the_other();
+    home.run("sfha status --wait 3m");
 }
 
 fn a_profile_that_would_stay_behind_is_named(home: &Home) {
@@ -523,6 +522,8 @@ fn a_prune_of_the_idle_server_spares_what_has_stayed_there(home: &mut Home) {
     home.run_on(first, "systemctl unmask sfha; systemctl start sfha");
     home.holder = first;
     home.wait_problems("site", &[]);
+    assert_eq!(home.run("docker exec late cat /a/note /b/note"), "a\nb\n");
+    home.run(&format!("sfha service stop site --yes; sleep 4; {PRUNE}; sfha service start site"));
     assert_eq!(home.run("docker exec late cat /a/note /b/note"), "a\nb\n");
     home.run("sfha service set site --local-data --yes; sfha status --wait 2m");
     home.wait_for(first, &format!("test {KEEPERS} = 0"));

@@ -128,14 +128,17 @@ fn listed(command: &[&str]) -> Result<Vec<Container>> {
     Ok(all)
 }
 
+/// Returns `volumes/NAME` for the data of a Docker volume, `volumes/NAME/_data`.
+pub fn docker_volume_of(path: &Path) -> Option<&Path> {
+    path.parent()
+        .filter(|it| path.ends_with("_data") && it.parent().is_some_and(|it| it.ends_with("volumes")))
+}
+
 /// Creates the Docker volume whose data is at `path`, if that is such a path. Otherwise Docker would create it at
 /// the takeover, and give the application's folder to root. If Docker is not running, it finds the Docker volume
 /// when it starts.
 pub fn create_volume_for(path: &Path) -> Result<()> {
-    let volume = path
-        .parent()
-        .filter(|it| path.ends_with("_data") && it.parent().is_some_and(|it| it.ends_with("volumes")));
-    match volume.and_then(|it| it.file_name()?.to_str()) {
+    match docker_volume_of(path).and_then(|it| it.file_name()?.to_str()) {
         Some(name) if is_docker_running() => docker(&["volume", "create", "--", name]).map(drop),
         _ => Ok(()),
     }

@@ -13,34 +13,10 @@ use rustix::fs::{CWD, RenameFlags, renameat_with};
 use sfha_proto::replication::DriverProblem;
 
 use super::direct::Direct;
+use super::mounts::{Mount, mounts};
 use super::tree;
 use crate::plan::volume::folder::Content;
 use crate::system;
-
-pub struct Mount {
-    pub device: String,
-    pub point: PathBuf,
-    pub source: String,
-    pub is_writable: bool,
-    /// The options of the mounted file system.
-    pub options: String,
-}
-
-/// Lists the mounts that a process sees. `process` is the folder of that process in `/proc`.
-pub fn mounts_of(process: &Path) -> Vec<Mount> {
-    let read = |line: &str| {
-        let (fields, mut rest) = (Vec::from_iter(line.split(' ')), line.split_once(" - ")?.1.split(' '));
-        let (source, options) = (rest.nth(1)?.to_owned(), rest.next().unwrap_or_default().to_owned());
-        let point = fields.get(4)?.replace("\\040", " ").replace("\\134", "\\").into();
-        let is_writable = fields.get(5)?.starts_with("rw");
-        Some(Mount { device: fields[2].to_owned(), point, source, is_writable, options })
-    };
-    system::read(&process.join("mountinfo")).unwrap_or_default().lines().filter_map(read).collect()
-}
-
-fn mounts() -> Vec<Mount> {
-    mounts_of("/proc/thread-self".as_ref())
-}
 
 /// Returns the device on which a path lies, ignoring a mount on the path itself.
 pub fn disk_of(path: &Path) -> String {

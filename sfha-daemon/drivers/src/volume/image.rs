@@ -14,7 +14,7 @@ use sfha_proto::replication::DriverProblem::{DiskFull, NoBtrfs, NoBtrfsProgs, No
 
 use super::device::Device;
 use super::folders::{detach, mount_on};
-use super::{layout, reserve};
+use super::{layout, reserve, shield};
 use crate::discard;
 use crate::plan::Reason;
 use crate::plan::volume::layout::{HELD_BACK_BYTES, LARGE_BYTES};
@@ -162,6 +162,7 @@ impl Image {
 
     /// Unmounts the folders and the volume lazily. The file system stays alive while a program still uses it.
     pub fn unmount(&self, folders: &[String]) -> Result<()> {
+        folders.iter().try_for_each(|it| shield::remove(it))?;
         let own = mount_on(&self.top).map(|it| it.device);
         folders
             .iter()

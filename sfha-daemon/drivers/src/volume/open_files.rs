@@ -12,6 +12,7 @@ use rustix::fs::{AtFlags, CWD, FileType, StatxFlags, makedev, statx};
 use sfha_proto::replication::DriverProblem;
 
 use super::containers::KEEPER_MARK;
+use super::mounts::mounts_of;
 use super::{folders, tree};
 use crate::plan::volume::state::Handle;
 use crate::system;
@@ -85,7 +86,7 @@ fn all_handles(root: &Path) -> Vec<Handle> {
         links("fd").for_each(|it| add(it.path(), is_writable(&it)));
         links("map_files").filter(is_writable).for_each(|it| add(it.path(), true));
         if fs::read_link(process.join("ns/mnt")).is_ok_and(|it| namespaces.insert(it)) {
-            for mount in folders::mounts_of(&process).into_iter().filter(|it| it.device == disk) {
+            for mount in mounts_of(&process).into_iter().filter(|it| it.device == disk) {
                 add(
                     folders::inside(&process.join("root"), &mount.point.to_string_lossy()),
                     mount.is_writable,

@@ -20,7 +20,7 @@ use anyhow::Result;
 use super::containers::Container;
 use super::direct::Direct;
 use super::store::{Store, Writer};
-use super::{containers, folders, open_files, parents, shelf, survey, tree};
+use super::{containers, folders, open_files, parents, shelf, shield, survey, tree};
 use crate::plan::volume::folder::{Content, Recovery, Replacement, must_be_left};
 use crate::plan::volume::state::{Handle, Original, OutdatedContainer};
 use crate::system;
@@ -70,7 +70,13 @@ impl Writer<'_> {
             return folders::detach(self.top(), folder).map(drop);
         }
         let source = folders::inside(subvolume, folder);
-        if !source.exists() || folders::is_attached(subvolume, folder) || self.is_released(folder) {
+        if !source.exists() || self.is_released(folder) {
+            return Ok(());
+        }
+        // Only `live` can be written to.
+        let raise_shield = || (subvolume == self.live()).then(|| shield::raise(folder));
+        if folders::is_attached(subvolume, folder) {
+            raise_shield();
             return Ok(());
         }
         let was_live = folders::is_attached(&self.live(), folder);
@@ -83,6 +89,7 @@ impl Writer<'_> {
                     tree::set_all_locked(&original.kept, true);
                     self.or_put_back(&original, original.wait_for_open_files())?;
                 }
+                raise_shield();
                 self.memory().remounted.insert(folder.to_owned(), jiff::Timestamp::now());
                 return Ok(());
             }
@@ -92,7 +99,9 @@ impl Writer<'_> {
             }
             Content::Empty | Content::Volume => {}
         }
-        folders::mount_over(&source, &folders::placeholder(folder, source.is_dir())?)?;
+        folders::placeholder(folder, source.is_dir())?;
+        raise_shield();
+        folders::mount_over(&source, &Direct::open(folder.as_ref())?)?;
         // Note the new mount, except when a replica only goes from one snapshot to the next.
         if !was_mounted || was_live || subvolume == self.live() {
             self.memory().remounted.insert(folder.to_owned(), jiff::Timestamp::now());
@@ -184,9 +193,12 @@ impl Store {
     pub fn unlock_originals(&self, is_done: impl Fn(&Original) -> bool) -> Result<()> {
         let originals = self.writer().state().originals;
         for original in originals.iter().filter(|it| self.has_folder(&it.folder) && is_done(it)) {
-            original.unlock()?;
-            // This only removes an original that is empty.
-            let _ = Direct::entry(&original.kept).map(|it| fs::remove_dir(&*it));
+            shield::lowered(&original.folder, || {
+                original.unlock()?;
+                // This only removes an original that is empty.
+                let _ = Direct::entry(&original.kept).map(|it| fs::remove_dir(&*it));
+                Ok(())
+            })?;
             shelf::tidy(&original.kept);
             let writer = self.writer();
             writer.forget(original)?;

@@ -46,12 +46,6 @@ pub fn note_project_again(live: &Path, project: &Path) -> Result<()> {
     generation.map_or(Ok(()), |it| note(&notes, project, it))
 }
 
-/// When the primary has taken `live` over, or the owner has last started the project's files.
-#[must_use]
-pub fn project_started(live: &Path) -> Option<std::time::SystemTime> {
-    fs::metadata(live.join(STARTED)).and_then(|it| it.modified()).ok()
-}
-
 fn note(notes: &Path, project: &Path, generation: u64) -> Result<()> {
     discard::files(notes, Reason::Scratch)?;
     fs::create_dir_all(notes.join("new"))?;

@@ -17,7 +17,9 @@ use super::originals::WRITE_TIMEOUT;
 use super::precopy::{self, Mirrors, Purpose, Route};
 use super::reserve::{Space, is_full};
 use super::store::{Store, Writer, lock};
-use super::{folders, image, inventory, open_files, parents, running, shelf, sources, spool, survey, tree};
+use super::{
+    folders, image, inventory, open_files, parents, running, shelf, shield, sources, spool, survey, tree,
+};
 use crate::discard;
 use crate::plan::Reason;
 use crate::plan::volume::folder::{Content, is_released};
@@ -29,7 +31,7 @@ use crate::system;
 const COPY: &str = "files";
 
 /// Returns the path at which the plain copy of a folder is prepared. Only root can enter it.
-fn staging(folder: &str) -> PathBuf {
+pub fn staging(folder: &str) -> PathBuf {
     system::beside(folder.as_ref(), "new")
 }
 
@@ -114,7 +116,12 @@ impl Store {
     fn stage(&self, left: &[(String, PathBuf)]) -> Result<(Vec<Direct>, Vec<Route>)> {
         let stage = |(folder, source): &(String, PathBuf)| {
             parents::create(folder.as_ref(), &self.state().lineage.parents)?;
-            DirBuilder::new().recursive(true).mode(0o700).create(&*Direct::entry(&staging(folder))?)?;
+            shield::lowered(folder, || {
+                Ok(DirBuilder::new()
+                    .recursive(true)
+                    .mode(0o700)
+                    .create(&*Direct::entry(&staging(folder))?)?)
+            })?;
             let staged = Direct::open(&staging(folder))?;
             let (found, to) = (staged.file.metadata()?, staged.join(COPY));
             ensure!(found.uid() == 0 && found.mode() & 0o077 == 0, BadFolder);
@@ -124,9 +131,12 @@ impl Store {
     }
 
     pub fn remove_staged(&self) -> Result<()> {
-        let all = self.settings().volume.folders.into_iter().map(|it| staging(&it));
-        all.filter(|it| it.symlink_metadata().is_ok())
-            .try_for_each(|it| discard::files(&Direct::entry(&it)?, Reason::Scratch))
+        for folder in
+            self.settings().volume.folders.iter().filter(|it| staging(it).symlink_metadata().is_ok())
+        {
+            shield::lowered(folder, || discard::files(&Direct::entry(&staging(folder))?, Reason::Scratch))?;
+        }
+        Ok(())
     }
 
     /// Fails if a release would fail. This changes nothing, and the application may still be running.
@@ -214,6 +224,7 @@ impl Writer<'_> {
         // for their data.
         for folder in self.lacking_folders() {
             if folders::content(&folder).is_ok_and(|it| it == Content::Volume) {
+                shield::remove(&folder)?;
                 folders::remove_placeholder(self.top(), &folder)?;
             }
         }
@@ -256,6 +267,7 @@ impl Writer<'_> {
             let inode = staged.join(COPY).symlink_metadata()?.ino();
             self.save(|state| state.released.extend([(folder.clone(), inode)]))?;
             folders::put_in_place(self.top(), &staged.join(COPY), folder)?;
+            shield::remove(folder)?;
         }
         Ok(())
     }

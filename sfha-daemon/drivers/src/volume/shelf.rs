@@ -12,7 +12,7 @@ use anyhow::Result;
 use nix::mount::{MntFlags, MsFlags, mount, umount2};
 
 use super::direct::Direct;
-use super::folders;
+use super::{folders, shield};
 use crate::system;
 
 /// Only root can enter it, because an original there lacks the protection of its parents.
@@ -85,6 +85,8 @@ fn cover(kept: &Path) -> Result<()> {
     let (original, place) = (Direct::open(kept)?, place_of(kept));
     create(&place)?;
     mount(Some(&*original), &place, None::<&str>, MsFlags::MS_BIND, None::<&str>)?;
+    // An original behind a shield would be read-only there.
+    shield::set_writable(&place, true)?;
     // Otherwise the cover would appear on the shelf, too.
     mount(None::<&str>, &place, None::<&str>, MsFlags::MS_PRIVATE, None::<&str>)?;
     Ok(mount(Some(COVER), &*original, Some("tmpfs"), MsFlags::MS_RDONLY, Some("size=4k,mode=755"))?)

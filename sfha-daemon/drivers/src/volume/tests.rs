@@ -1,7 +1,7 @@
 //! One volume on a loop device, without a cluster. Each test has its own `/srv`, `/run` and `/var/lib`.
 
 use std::collections::BTreeMap;
-use std::io::{Read as _, Write as _};
+use std::io::{ErrorKind, Read as _, Write as _};
 use std::process::Command;
 use std::time::Duration;
 
@@ -10,6 +10,7 @@ use sfha_core::config::volume::Size;
 
 use super::image::Image;
 use super::mirror::Meter;
+use super::mounts::Mount;
 use super::precopy::Mirrors;
 use super::report::{position, problem};
 use super::store::Store;
@@ -133,6 +134,64 @@ fn a_folder_below_a_bind_mount_is_imported_put_back_and_released() {
             "first\nsecond\nthird",
             "{mounts}"
         );
+    }
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_docker_volume_is_shielded_until_it_is_released() {
+    // Only the first of Docker's folders is on the file system of the shelf.
+    for (root, propagation) in [("/var/lib", "shared"), ("/srv", "shared"), ("/srv", "private")] {
+        let (volume, case) = (format!("{root}/docker/volumes/db"), format!("{root} {propagation}"));
+        let folder = format!("{volume}/_data");
+        // As Docker begins to delete a volume.
+        let is_shielded =
+            || std::fs::remove_file(&folder).unwrap_err().kind() == ErrorKind::ReadOnlyFilesystem;
+        let store = new_volume(&folder);
+        sh(&format!("mount --make-{propagation} {root}; mount -o remount,bind,nosuid {root}"));
+        let mut visitor = waiting_shell(&format!("cd {folder}"), "true");
+        let store = start(store);
+        assert!(is_shielded(), "{case}");
+        sh(&format!("findmnt --noheadings --output VFS-OPTIONS {volume} | grep ro,nosuid"));
+        visitor.kill().and_then(|()| visitor.wait()).unwrap();
+        store.unlock_unused_originals().unwrap();
+        sh(&format!("rm /var/lib/sfha-originals{folder}.sfha-old-*/file; echo second >>{folder}/file"));
+        assert!(is_shielded(), "{case}");
+
+        // A release is begun and given up.
+        store.precopy_out(&mut Mirrors::new(), &Meter::default()).unwrap();
+        store.remove_staged().unwrap();
+        assert!(is_shielded(), "{case}");
+
+        // A boot has interrupted a release, and removed the mounts.
+        store.precopy_out(&mut Mirrors::new(), &Meter::default()).unwrap();
+        stop(&store);
+        sh(&format!("while umount -R {volume} || umount {folder}; do :; done; ! test -e {folder}/file"));
+        let store = start(open(&[&folder]));
+        store.remove_staged().unwrap();
+        assert!(is_shielded(), "{case}");
+        sh(&format!("echo third >>{folder}/file"));
+
+        store.release(&Meter::default()).unwrap();
+        let left = sh(&format!("cat {folder}/file; ! grep -F {volume} /proc/self/mountinfo; rm -r {volume}"));
+        assert_eq!(left, "first\nsecond\nthird", "{case}");
+    }
+}
+
+#[test]
+fn only_a_mount_of_a_docker_volume_on_itself_is_a_shield() {
+    for (below, above, expected) in [
+        ("8:1 / /", "8:1 /d/volumes/db /d/volumes/db", true),
+        ("8:1 /@ /", "8:1 /@/d/volumes/db /d/volumes/db", true),
+        ("8:2 / /d/volumes", "8:2 /db /d/volumes/db", true),
+        ("8:2 / /d/volumes/db", "8:2 / /d/volumes/db", true),
+        ("8:1 / /", "8:1 /pool/db /d/volumes/db", false),
+        ("8:1 / /", "8:2 /d/volumes/db /d/volumes/db", false),
+        ("8:1 / /", "8:1 /d/db /d/db", false),
+    ] {
+        let table = [format!("1 0 {below}"), format!("2 1 {above}")]
+            .map(|it| Mount::read(&format!("{it} rw - ext4 /dev/sda rw")).unwrap());
+        assert_eq!(table[1].is_shield(&table), expected, "{above} on {below}");
     }
 }
 

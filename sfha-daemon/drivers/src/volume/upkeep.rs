@@ -9,7 +9,7 @@ use anyhow::Result;
 
 use super::reserve;
 use super::store::{Store, Writer};
-use super::{folders, room};
+use super::{folders, room, shield};
 use crate::plan::volume::memory::Chore;
 use crate::plan::volume::state::{Live, Snapshot};
 use crate::plan::volume::{cleanup, primary};
@@ -33,9 +33,14 @@ pub fn tend_originals(store: &Store) -> ! {
             store.restart_outdated_containers()?;
         }
         store.unlock_unused_originals()?;
-        // Once, because covers do not outlast a boot, and because older releases have left originals beside their folders.
+        // Once, because covers do not outlast a boot. Older releases have left originals beside their folders, and no shields.
         if store.state().newest().is_some() && !std::mem::replace(&mut has_shelved, true) {
-            store.writer().shelve_originals();
+            let (writer, folders) = (store.writer(), store.settings().volume.folders);
+            writer.shelve_originals();
+            folders
+                .iter()
+                .filter(|it| folders::is_attached(&store.live(), it))
+                .for_each(|it| shield::raise(it));
         }
         anyhow::Ok(())
     };

@@ -1,7 +1,8 @@
-//! Keeps a prune from the Docker volumes of containers that sfha has down.
+//! Keeps a prune from the unreplicated Docker volumes of containers that sfha has down.
 //!
 //! On a plain server, such a container would run, or Docker itself would be restarting it. Here Docker sees none, and
 //! takes its volumes for unused. An idle container therefore has them meanwhile. Docker starts it again by itself.
+//! A replicated Docker volume has a shield instead (`sfha_drivers::volume`).
 
 use std::collections::BTreeSet;
 use std::io;
@@ -50,8 +51,8 @@ struct Case<'a> {
 }
 
 impl Case<'_> {
-    /// An only copy is kept in advance: after a power cut, a prune can come before sfha does. Any other volume is as
-    /// unused as on a plain server once its owner has stopped its container, or its job has ended.
+    /// An only copy is kept in advance: after a power cut, a prune can come before sfha does. Any other volume is a
+    /// cache, and as unused as on a plain server once its owner has stopped its container, or its job has ended.
     fn needs_keeper(&self) -> bool {
         use ContainerProblem::{DockerStopped, Removed, Restarting};
         let is_held_down =
@@ -59,8 +60,8 @@ impl Case<'_> {
         match self.presence {
             _ if self.problems.iter().any(is_held_down) => true,
             _ if self.problems.contains(&&Removed) => false,
-            Presence::LeftAlone => false,
             _ if self.is_only_copy => true,
+            Presence::LeftAlone => false,
             Presence::Runs(time) => self.is_kept && time < SETTLED,
             Presence::Absent(time) => self.is_kept || time >= PASSING,
         }
@@ -144,6 +145,16 @@ impl Project {
     }
 }
 
+/// Removes the keepers of all projects, for a node that leaves its cluster.
+pub async fn remove_keepers() -> io::Result<()> {
+    for keeper in
+        docker::containers_with_label(KEEPER_MARK.to_owned()).await.or_else(docker::none_if_stopped)?
+    {
+        docker::kill_and_remove(&keeper.id).await?;
+    }
+    Ok(())
+}
+
 #[cfg(test)]
 mod tests {
     use ContainerProblem::{
@@ -171,7 +182,7 @@ mod tests {
             (Some(NoImage), runs(10), [true; 3]),
             (None, absent(4), [false, true, true]),
             (None, absent(5), [true; 3]),
-            (None, Presence::LeftAlone, [false; 3]),
+            (None, Presence::LeftAlone, [false, false, true]),
         ] {
             let found = [(false, false), (true, false), (false, true)].map(|(is_kept, is_only_copy)| {
                 Case { is_only_copy, is_kept, problems: Vec::from_iter(&problem), presence }.needs_keeper()

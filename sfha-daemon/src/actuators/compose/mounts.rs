@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 pub use sfha_core::config::volume::is_inside;
+use sfha_drivers::volume;
 
 use super::model::Model;
 
@@ -94,7 +95,7 @@ pub fn table() -> String {
     String::from_utf8_lossy(&fs::read("/proc/self/mounts").unwrap_or_default()).into_owned()
 }
 
-/// A line of `mountinfo`.
+/// A mount of the host.
 pub struct HostMount {
     /// The numbers of the mount and of its device.
     pub id: String,
@@ -106,23 +107,21 @@ pub struct HostMount {
     pub is_of_volume: bool,
 }
 
-impl HostMount {
-    pub fn read(line: &str) -> Option<Self> {
-        let (own, system) = line.split_once(" - ")?;
-        let ([id, _, number, root, point, ..], [kind, device, ..]) =
-            (&Vec::from_iter(own.split(' '))[..], &Vec::from_iter(system.split(' '))[..])
-        else {
-            return None;
-        };
-        Some(Self {
-            id: format!("{id} {number}"),
-            point: point.replace("\\040", " ").into(),
-            kind: (*kind).to_owned(),
-            device: (*device).to_owned(),
-            is_of_volume: *kind == "btrfs" && device.starts_with("/dev/loop") && *root != "/",
-        })
+impl From<&volume::Mount> for HostMount {
+    fn from(it: &volume::Mount) -> Self {
+        Self {
+            id: format!("{} {}", it.id, it.device),
+            point: it.point.clone(),
+            kind: it.kind.clone(),
+            device: it.source.clone(),
+            is_of_volume: it.kind == "btrfs"
+                && it.source.starts_with("/dev/loop")
+                && it.root != Path::new("/"),
+        }
     }
+}
 
+impl HostMount {
     pub fn is_share(&self) -> bool {
         !is_local_kind(&self.device, &self.kind)
     }
@@ -136,8 +135,8 @@ impl HostMount {
 
 /// The host's mounts. They are read from process 1, because the daemon's sandbox has more mounts than the host.
 pub fn on_host() -> Vec<HostMount> {
-    let table = fs::read("/proc/1/mountinfo").unwrap_or_default();
-    String::from_utf8_lossy(&table).lines().filter_map(HostMount::read).collect()
+    let table = volume::mounts_of("/proc/1".as_ref());
+    table.iter().filter(|it| !it.is_shield(&table)).map(HostMount::from).collect()
 }
 
 /// Lists the host's mount points, except the folders of volumes.

@@ -220,10 +220,7 @@ impl Watcher {
             (true, since) => Presence::Runs(since.elapsed()),
             (false, since) => Presence::Absent(since.elapsed()),
         });
-        let is_primary = self.books.is_primary(state, &files);
-        project
-            .provide_keeper(self.places.current_volumes(&self.books, &terms, is_primary, needs_keeper))
-            .await;
+        project.provide_keeper(self.places.current_volumes(&self.books, &terms, needs_keeper)).await;
         let left = data::left_behind(&stores, replicated, excluded);
         if !service.local_data && !left.is_empty() {
             found.local_data.insert(name.to_owned(), left);

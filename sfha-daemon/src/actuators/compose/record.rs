@@ -6,7 +6,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::emptied::Files;
 use crate::io::docker::images::Image;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -19,8 +18,6 @@ pub struct Record {
     pub stops: BTreeMap<String, Stop>,
     /// The services that sfha holds back, because they lack their data or their image.
     pub held: BTreeSet<String>,
-    /// The replicated Docker volumes that have had files, by their names.
-    pub volumes: BTreeMap<String, Files>,
     /// The IDs of the containers that the owner or a tool has created during the last run.
     pub adopted: BTreeSet<String>,
     /// The mark of the last restore that a run has taken into account.

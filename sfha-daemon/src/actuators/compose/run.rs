@@ -33,7 +33,6 @@ mod launch;
 mod owner;
 mod recall;
 mod tend;
-mod volumes;
 
 /// Time between two checks of the containers' processes.
 const WATCH_INTERVAL: Duration = Duration::from_millis(250);
@@ -163,7 +162,6 @@ impl Project {
             slots: BTreeMap::new(),
             dormant: BTreeMap::new(),
             watched: Vec::new(),
-            samples: volumes::Samples::new(),
             owner: owner::Traces::default(),
             logged: BTreeSet::new(),
             passed: self.noted(Note::Passed).unwrap_or_default(),
@@ -181,14 +179,7 @@ impl Project {
         };
         // What is left is killed.
         let _ = sd_notify::notify(&[NotifyState::Stopping]);
-        let stopped = tokio::time::timeout(run.settings.stop_timeout, async {
-            let stopped = run.stop().await;
-            if let Err(error) = run.look_at_volumes(true).await {
-                warn!(%error, "cannot record which Docker volumes have files");
-            }
-            stopped
-        });
-        let stopped = stopped.await.unwrap_or(Ok(()));
+        let stopped = tokio::time::timeout(run.settings.stop_timeout, run.stop()).await.unwrap_or(Ok(()));
         let hidden = |error| anyhow!(reason::without_secrets(&format!("{error:#}"), &run.prepared.model));
         outcome.and(stopped).map_err(hidden)
     }
@@ -217,7 +208,6 @@ struct Run<'a> {
     slots: BTreeMap<String, Slot>,
     dormant: BTreeMap<String, dormant::Dormant>,
     watched: Vec<Watched>,
-    samples: volumes::Samples,
     owner: owner::Traces,
     /// The missing images that the log has named.
     logged: BTreeSet<String>,

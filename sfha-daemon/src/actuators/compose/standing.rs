@@ -33,11 +33,6 @@ impl Standing {
         }
     }
 
-    /// Whether it would be down on a plain server, too.
-    pub fn is_left_alone(&self) -> bool {
-        matches!(self, Self::Done | Self::Left(ContainerProblem::Stopped | ContainerProblem::Removed))
-    }
-
     /// How much it matters, if a service has several containers.
     pub fn weight(&self) -> u8 {
         match self {

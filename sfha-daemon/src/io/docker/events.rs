@@ -56,21 +56,12 @@ impl Container {
     }
 
     async fn since_start(&self, filter: &Value) -> io::Result<Vec<Value>> {
-        past(self.state.started_at.parse().unwrap_or_default(), filter).await
+        let [since, until] = [self.state.started_at.parse().unwrap_or_default(), Timestamp::now()]
+            .map(|it: Timestamp| format!("{}.{:09}", it.as_second().max(0), it.subsec_nanosecond()));
+        let path = format!("/events?since={since}&until={until}&filters={}", escaped(&filter.to_string()));
+        let events = call(Method::GET, &path, "", ANSWER_TIMEOUT).await?.unwrap_or_default();
+        Ok(events.lines().flat_map(serde_json::from_str).collect())
     }
-}
-
-/// Whether a prune of volumes has ended since that time.
-pub async fn has_pruned_volumes(since: Timestamp) -> io::Result<bool> {
-    Ok(!past(since, &json!({"type": ["volume"], "event": ["prune"]})).await?.is_empty())
-}
-
-async fn past(since: Timestamp, filter: &Value) -> io::Result<Vec<Value>> {
-    let [since, until] = [since, Timestamp::now()]
-        .map(|it| format!("{}.{:09}", it.as_second().max(0), it.subsec_nanosecond()));
-    let path = format!("/events?since={since}&until={until}&filters={}", escaped(&filter.to_string()));
-    let events = call(Method::GET, &path, "", ANSWER_TIMEOUT).await?.unwrap_or_default();
-    Ok(events.lines().flat_map(serde_json::from_str).collect())
 }
 
 /// A prune removes containers, and then reports itself. `compose down` goes on with the project's network instead.

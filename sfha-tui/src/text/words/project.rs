@@ -32,8 +32,6 @@ pub fn remedy(service: &ServiceStatus) -> Option<String> {
     let has = |problem| service.container_problems.values().any(|it| *it == problem);
     if has(ContainerProblem::DockerStopped) {
         Some(t!("service-containers-docker-stopped"))
-    } else if has(ContainerProblem::Emptied) {
-        Some(t!("service-containers-emptied", name = name))
     } else if has(ContainerProblem::NoImage) {
         Some(t!("service-containers-no-image", name = name))
     } else if has(ContainerProblem::NotInProject) {

@@ -5,7 +5,6 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use sfha_core::state::sharing::Files;
 use sfha_core::{ClusterState, NodeId};
 use tokio::sync::watch;
 
@@ -83,11 +82,6 @@ impl Books {
             excluded: service.exclude.clone(),
             local_data: service.local_data,
         })
-    }
-
-    /// Whether this node is the primary of the volume that has a project's `files`, or was its last one.
-    pub(in super::super) fn is_primary(&self, state: &ClusterState, files: &Files) -> bool {
-        files.volume.as_ref().and_then(|it| state.copies.get(it)).is_some_and(|it| it.primary == self.me)
     }
 
     pub(super) fn of(&self, unit: &str) -> Book {

@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep};
 use super::super::Project;
 use super::super::data::{self, Store};
 use super::super::model::Model;
-use super::super::mounts::{self, Mount, Storage, is_inside, list};
+use super::super::mounts::{Mount, Storage, is_inside, list};
 use super::super::notes::Note;
 use super::books::{Books, Terms};
 use super::sight::Looks;
@@ -51,12 +51,12 @@ impl Place {
     }
 }
 
-/// A Docker volume of a project.
+/// A Docker volume of a project that is not replicated.
 pub struct Volume<'a> {
     pub name: &'a str,
     /// The Compose services that mount it.
     pub services: &'a BTreeSet<String>,
-    /// It is written, but neither replicated nor meant to be each node's own.
+    /// It is not meant to be each node's own.
     pub is_only_copy: bool,
 }
 
@@ -240,34 +240,21 @@ impl Places {
         Ok(())
     }
 
-    /// The names of the Docker volumes that `count`, and whose newest files are on this node. Those that are replicated
-    /// are here while this node `is_primary` and has mounted them.
+    /// The names of the Docker volumes that `count`, that are not replicated, and whose newest files are on this node.
     pub fn current_volumes(
         &self,
         books: &Books,
         terms: &Terms,
-        is_primary: bool,
         count: impl Fn(&Volume<'_>) -> bool,
     ) -> BTreeSet<String> {
         let book = books.of(&terms.unit);
-        let is_mounted = |folder| {
-            mounts::on_host().iter().any(|it| it.is_of_volume && Path::new(folder).starts_with(&it.point))
-        };
         let current = |(key, place): (&String, &Place)| {
-            // A keeper that started during an import would count as a writer.
-            let named = place.successor.as_ref().unwrap_or(&place.path);
-            let replicated = data::replicated_volume(name_of_volume(named)?, &terms.replicated);
-            let path = replicated.map_or_else(|| place.path_by(key, &book), String::as_str);
-            let is_only_copy = replicated.is_none()
-                && place.is_written
-                && !terms.local_data
-                && !is_inside(path, &terms.excluded);
-            let volume = Volume { name: name_of_volume(path)?, services: &place.services, is_only_copy };
-            let is_current = || match replicated {
-                Some(folder) => is_primary && is_mounted(folder),
-                None => book.last.get(key).is_some_and(|it| it.node == terms.me && it.has_files),
-            };
-            (count(&volume) && is_current()).then(|| volume.name.to_owned())
+            let named = name_of_volume(place.successor.as_ref().unwrap_or(&place.path))?;
+            let name = name_of_volume(place.path_by(key, &book))?;
+            let is_current = data::replicated_volume(named, &terms.replicated).is_none()
+                && book.last.get(key).is_some_and(|it| it.node == terms.me && it.has_files);
+            let volume = Volume { name, services: &place.services, is_only_copy: !terms.local_data };
+            (is_current && count(&volume)).then(|| name.to_owned())
         };
         self.all.iter().filter(|(_, it)| it.kind != Kind::Folder).filter_map(current).collect()
     }

@@ -112,7 +112,9 @@ fn empty_folders_and_what_is_mounted_inside_are_no_files() {
     let top = root.path().canonicalize().unwrap();
     let table = || {
         let line = |point: &str, rest| {
-            HostMount::read(&format!("7 1 8:1 / {}/{point} rw - {rest} rw", top.display()))
+            sfha_drivers::volume::Mount::read(&format!("7 1 8:1 / {}/{point} rw - {rest} rw", top.display()))
+                .as_ref()
+                .map(HostMount::from)
         };
         [
             line("media/my\\040disk", "ext4 /dev/sdb"),

@@ -65,7 +65,6 @@ impl Run<'_> {
         if !self.slots.values().any(is_due) {
             return Ok(false);
         }
-        self.look_at_volumes(false).await.context(ProjectFailure::NoDocker)?;
         let (model, mut batch, mut to_pull) = (self.prepared.written.clone(), Vec::new(), Vec::new());
         for service in plan::layers(&model).concat() {
             if !self.slots.get(service).is_some_and(is_due) {
@@ -84,7 +83,6 @@ impl Run<'_> {
                 dependencies.push(Dependency { need, standing, is_met });
             }
             let slot = match standing::wait(&dependencies, self.served.contains(service), self.is_late()) {
-                _ if self.has_emptied_volume(service).await => Slot::lacking(ContainerProblem::Emptied),
                 Some(standing) => Slot::Waiting(standing, Instant::now()),
                 None if !self.owner.without_data.contains(service) && self.lacks(service).await => {
                     Slot::lacking(ContainerProblem::NoData)
@@ -148,7 +146,6 @@ impl Run<'_> {
             self.project.up(&self.prepared.model, &self.parent, options, services, &self.old).await
         }
         .await;
-        self.look_after_start(services).await.context(ProjectFailure::NoDocker)?;
         let (all, mut untried) = (self.containers().await?, Vec::new());
         let is_idle = |new: &Container| {
             let is_unchanged =
@@ -158,7 +155,6 @@ impl Run<'_> {
         for service in services {
             let own = Vec::from_iter(all.iter().filter(|it| it.service() == *service));
             let slot = match &outcome {
-                _ if self.has_emptied_volume(service).await => Slot::lacking(ContainerProblem::Emptied),
                 Err(_) if !own.iter().all(|it| is_idle(it)) => Slot::Launched,
                 Err(_) if services.len() > 1 => {
                     untried.push(*service);

@@ -59,10 +59,6 @@ impl Run<'_> {
             while self.launch().await? {}
             self.judge()?;
             self.restart_due().await?;
-            if self.samples.is_due() {
-                // Containers that run need no answer from Docker.
-                let _ = self.look_at_volumes(false).await;
-            }
         }
         if awaits_docker && has_answer && !is_docker_stopped() {
             self.project.forget(Note::Docker);
