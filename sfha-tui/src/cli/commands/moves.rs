@@ -45,7 +45,8 @@ pub async fn failover(global: &Global, params: FailoverParams) -> Result<(), Pro
                 && (problem.is(ErrorCode::NoDaemon) || problem == Problem::connection_lost()) =>
         {
             let moves = session(global).watch(|look| moves_since(before, &params, &look)).await?;
-            as_done(moves, begun).ok_or(problem)?
+            let undone = || Problem { message: t!("failover-interrupted"), ..Problem::connection_lost() };
+            as_done(moves, begun).ok_or_else(undone)?
         }
         Err(problem) if problem.is(ErrorCode::StopFailed) => {
             return Err(with_remains(global, problem).await);
