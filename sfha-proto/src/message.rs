@@ -409,8 +409,19 @@ pub struct ServiceAddParams {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replicate: Option<crate::volume::Replicate>,
     /// The settings that differ from the defaults.
-    #[serde(flatten)]
+    #[serde(flatten, serialize_with = "without_absent")]
     pub settings: ServiceSettings,
+}
+
+/// A request only names the settings that have a value.
+fn without_absent<S: serde::Serializer>(
+    settings: &ServiceSettings,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    let all = serde_json::to_value(settings).map_err(serde::ser::Error::custom)?;
+    let fields = all.as_object().into_iter().flatten();
+    serializer
+        .collect_map(fields.filter(|(_, it)| !it.is_null() && it.as_object().is_none_or(|it| !it.is_empty())))
 }
 
 /// Parameters of `operation.add`.
