@@ -523,7 +523,16 @@ fn a_prune_of_the_idle_server_spares_what_has_stayed_there(home: &mut Home) {
     home.holder = first;
     home.wait_problems("site", &[]);
     assert_eq!(home.run("docker exec late cat /a/note /b/note"), "a\nb\n");
-    home.run(&format!("sfha service stop site --yes; sleep 4; {PRUNE}; sfha service start site"));
+
+    // A prune also comes while the stop replaces a container that sfha has adopted.
+    home.run("cd /srv/site; docker compose up --detach --force-recreate late web");
+    home.wait_for(first, "docker inspect --format '{{.HostConfig.RestartPolicy.Name}}' web | grep -x no");
+    home.run(&format!(
+        "compose=/usr/libexec/docker/cli-plugins/docker-compose; mv $compose /root/compose
+         printf '#!/bin/sh\\ncase \"$*\" in *--no-start*) touch /root/pruned; {{ {PRUNE}; }} >&2;; esac\\nexec /root/compose \"$@\"\\n' >$compose
+         chmod +x $compose; sfha service stop site --yes; mv /root/compose $compose; rm /root/pruned
+         sleep 4; {PRUNE}; sfha service start site"
+    ));
     assert_eq!(home.run("docker exec late cat /a/note /b/note"), "a\nb\n");
     home.run("sfha service set site --local-data --yes; sfha status --wait 2m");
     home.wait_for(first, &format!("test {KEEPERS} = 0"));
