@@ -141,6 +141,7 @@ fn a_node_that_differs_is_not_ready(cluster: &Cluster) {
 fn leftovers_and_second_copies_do_no_harm(cluster: &Cluster) {
     assert_eq!(moved(cluster, "wiki", &[]), 1);
     run(cluster.node(0), "docker network prune --force");
+    wait_said(cluster.node(0), "docker network ls", "wiki_default");
     wait_lack(cluster, 0, None);
     assert_eq!(moved(cluster, "wiki", &[]), 0);
     wait_wiki(cluster, "no failure", |it| it.failures == 0);
@@ -148,6 +149,7 @@ fn leftovers_and_second_copies_do_no_harm(cluster: &Cluster) {
     // A container is renamed, as version 1 of Compose leaves it when its successor did not start.
     let names = || run(cluster.node(0), "docker ps --format '{{.Names}}' | sort");
     let before = names();
+    assert_eq!(before.lines().count(), 2, "{}", run(cluster.node(0), "journalctl -u 'sfha-compose@*' -n 60"));
     run(cluster.node(0), "docker rename $(docker ps --format '{{.ID}} {{.ID}}_{{.Names}}' | sed -n 1p)");
     run(cluster.node(0), "sfha service restart wiki");
     assert_eq!(names(), before);
@@ -330,6 +332,7 @@ fn a_neighbour_loses_no_write_and_a_container_cannot_change_its_project() {
     let version = "docker exec web busybox env";
     run(second, "sed -i 's/privileged: true/environment: [V=2]/' compose.yaml; sfha service restart wiki");
     wait_said(second, version, "V=2");
+    wait_said(cluster.node(0), "docker network ls", "wiki_default");
     wait_lack(cluster, 0, None);
     assert_eq!(moved(cluster, "wiki", &[]), 0);
     wait_said(first, version, "V=2");

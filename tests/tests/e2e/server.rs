@@ -77,7 +77,9 @@ impl Scene {
         self.holder = self.standby();
         self.answers();
         let status = self.run("sfha status");
-        assert!(status.contains("likewise for") && status.lines().count() <= 30);
+        // On a busy host, the round trips are long enough to get lines of their own.
+        let lines = status.lines().filter(|it| !it.contains("round trips") && !it.contains("--site"));
+        assert!(status.contains("likewise for") && lines.count() <= 30);
         self.write(ADDRESS, "cut.");
         self.server.cluster.boot_after_power_cut(lost).unwrap();
         self.wait_all_ok();
