@@ -9,7 +9,7 @@
 #   test   `make test`: demo, runner, apt, and the programs that its tests run
 #   lab    `make test-lab`: the same, and what the other tests run in the nodes
 #   all    `make test-all`: the same, and the guests and false clocks
-#   old    what packed older revisions
+#   old    what packed older revisions, and what their upgrades need
 #   check  lints of scripts, licences, dependencies and alert rules
 #   fuzz   the compiler of libFuzzer
 #   bench  what the measurements compare with
@@ -79,6 +79,7 @@ for what in "$@"; do
 		packages="$packages rpm"
 		;;
 	old)
+		packages="$packages libfaketime"
 		tools="$tools cargo-deb:$deb"
 		;;
 	fuzz)
