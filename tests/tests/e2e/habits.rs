@@ -525,7 +525,7 @@ fn a_prune_of_the_idle_server_spares_what_has_stayed_there(home: &mut Home) {
     assert_eq!(home.run("docker exec late cat /a/note /b/note"), "a\nb\n");
 
     // A prune also comes while the stop replaces a container that sfha has adopted.
-    home.run("cd /srv/site; docker compose up --detach --force-recreate late web");
+    home.run("sfha service restart site; cd /srv/site; docker compose up --detach --force-recreate late web");
     home.wait_for(first, "docker inspect --format '{{.HostConfig.RestartPolicy.Name}}' web | grep -x no");
     home.run(&format!(
         "compose=/usr/libexec/docker/cli-plugins/docker-compose; mv $compose /root/compose
