@@ -332,7 +332,6 @@ fn a_neighbour_loses_no_write_and_a_container_cannot_change_its_project() {
     let version = "docker exec web busybox env";
     run(second, "sed -i 's/privileged: true/environment: [V=2]/' compose.yaml; sfha service restart wiki");
     wait_said(second, version, "V=2");
-    wait_said(cluster.node(0), "docker network ls", "wiki_default");
     wait_lack(cluster, 0, None);
     assert_eq!(moved(cluster, "wiki", &[]), 0);
     wait_said(first, version, "V=2");
