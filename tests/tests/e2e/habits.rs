@@ -524,16 +524,31 @@ fn a_prune_of_the_idle_server_spares_what_has_stayed_there(home: &mut Home) {
     home.wait_problems("site", &[]);
     assert_eq!(home.run("docker exec late cat /a/note /b/note"), "a\nb\n");
 
-    // A prune also comes while the stop replaces a container that sfha has adopted.
-    home.run("sfha service restart site; cd /srv/site; docker compose up --detach --force-recreate late web");
-    home.wait_for(first, "docker inspect --format '{{.HostConfig.RestartPolicy.Name}}' web | grep -x no");
-    home.run(&format!(
-        "compose=/usr/libexec/docker/cli-plugins/docker-compose; mv $compose /root/compose
-         printf '#!/bin/sh\\ncase \"$*\" in *--no-start*) touch /root/pruned; {{ {PRUNE}; }} >&2;; esac\\nexec /root/compose \"$@\"\\n' >$compose
-         chmod +x $compose; sfha service stop site --yes; mv /root/compose $compose; rm /root/pruned
-         sleep 4; {PRUNE}; sfha service start site"
-    ));
-    assert_eq!(home.run("docker exec late cat /a/note /b/note"), "a\nb\n");
+    // A prune also comes after sfha has looked at the containers, and before Compose does.
+    let with_a_late_prune = |call: &str, script: &str| {
+        home.run(&format!(
+            "compose=/usr/libexec/docker/cli-plugins/docker-compose; mv $compose /root/compose
+             printf '#!/bin/sh\\ncase \"$*\" in *{call}*) touch /root/pruned; {{ {PRUNE}; }} >&2;; esac\\nexec /root/compose \"$@\"\\n' >$compose
+             chmod +x $compose; {script}; mv /root/compose $compose; rm /root/pruned"
+        ));
+    };
+    let adopt = || {
+        home.run("cd /srv/site; docker compose up --detach --force-recreate late web");
+        home.wait_for(first, "docker inspect --format '{{.HostConfig.RestartPolicy.Name}}' web | grep -x no");
+    };
+    let has_its_files = || assert_eq!(home.run("docker exec late cat /a/note /b/note"), "a\nb\n");
+    home.run("sfha service restart site");
+    adopt();
+    with_a_late_prune("--no-start", "sfha service stop site --yes");
+    home.run(&format!("sleep 4; {PRUNE}; sfha service start site"));
+    has_its_files();
+    with_a_late_prune("--detach", "sfha service restart site");
+    has_its_files();
+    // Naming the volume costs no container that has not changed.
+    let id = || home.run("docker inspect --format '{{.Id}}' late");
+    let before = id();
+    home.run("sfha service restart site");
+    assert_eq!(id(), before);
     home.run("sfha service set site --local-data --yes; sfha status --wait 2m");
     home.wait_for(first, &format!("test {KEEPERS} = 0"));
 }

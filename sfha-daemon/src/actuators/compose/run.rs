@@ -272,20 +272,9 @@ impl Run<'_> {
         owner::bring_in_volumes(&self.prepared.written, &self.info, &self.settings, &book.record.adopted)
             .await;
         // Compose would start an adopted container again as it is, without its restart policy, even once sfha is gone.
-        let is_adopted =
-            |it: &&Container| book.record.adopted.contains(&it.id) && model.has_service(it.service());
-        let (mut model, mut adopted) = (model.clone(), Vec::new());
-        for container in all.iter().filter(is_adopted) {
-            adopted.push(container.service());
-            // A prune may remove the container before Compose can hand its anonymous volumes on.
-            for (target, _) in Places::last_anonymous(self.project, container.service()) {
-                if let Some(name) = container.volume_at(&target).and_then(|it| it.name.as_ref())
-                    && !model.has_source_for(container.service(), &target)
-                {
-                    model.name_volume(container.service(), &target, name);
-                }
-            }
-        }
+        let adopted = all.iter().filter(|it| book.record.adopted.contains(&it.id)).map(Container::service);
+        let adopted = Vec::from_iter(adopted.filter(|it| model.has_service(it)));
+        let model = self.model_for(&adopted, &all).await.context(ProjectFailure::NoDocker)?;
         if !adopted.is_empty()
             && model
                 .run(&self.parent, &[&["up", "--no-start", "--no-deps"], &adopted[..]].concat())

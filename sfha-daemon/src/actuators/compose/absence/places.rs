@@ -259,13 +259,14 @@ impl Places {
         self.all.iter().filter(|(_, it)| it.kind != Kind::Folder).filter_map(current).collect()
     }
 
-    /// The anonymous volumes that the last container of a Compose service has had on this node, by their paths in it.
-    pub fn last_anonymous(project: &Project, service: &str) -> Vec<(String, String)> {
+    /// The paths at which the last container of a Compose service has had anonymous volumes on this node. Each comes with
+    /// the name of its volume, unless another node has run the service since.
+    pub fn last_anonymous(project: &Project, service: &str) -> Vec<(String, Option<String>)> {
         let Some((terms, book)) = project.noted::<(Terms, Book)>(Note::Book) else { return Vec::new() };
         let own = book.anonymous.iter().filter_map(|(key, path)| {
             let target = key.strip_prefix(service)?.strip_prefix(':')?;
             let is_last = book.last.get(key).is_some_and(|it| it.node == terms.me);
-            Some((target.to_owned(), name_of_volume(path).filter(|_| is_last)?.to_owned()))
+            Some((target.to_owned(), name_of_volume(path).filter(|_| is_last).map(str::to_owned)))
         });
         own.collect()
     }

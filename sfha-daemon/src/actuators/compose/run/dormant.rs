@@ -58,10 +58,10 @@ impl Run<'_> {
     /// Creates the container of a service that stays stopped, for `docker start`.
     async fn create_stopped(&mut self, service: String) -> Result<()> {
         let before = self.containers().await?;
-        self.hand_on_volumes(&[&service], &before).await.context(ProjectFailure::NoDocker)?;
+        let model = self.model_for(&[&service], &before).await.context(ProjectFailure::NoDocker)?;
         let create = async || {
-            self.replace_other_images(&[&service], &before).await?;
-            self.prepared.model.run(&self.parent, &["up", "--no-start", "--no-deps", &service]).await
+            self.replace_other_images(&model, &[&service], &before).await?;
+            model.run(&self.parent, &["up", "--no-start", "--no-deps", &service]).await
         };
         if let Err(error) = create().await {
             let reason = reason::without_secrets(&error.to_string(), &self.prepared.model);

@@ -11,6 +11,7 @@ use tokio::time::Instant;
 use tracing::{info, warn};
 
 use super::super::absence::Places;
+use super::super::model::Model;
 use super::super::record::{Choice, Offer, Ran};
 use super::super::standing::{self, Dependency, Standing};
 use super::super::{local_image, plan, reason};
@@ -139,11 +140,11 @@ impl Run<'_> {
     /// Returns the services that have not started, and may not be to blame.
     async fn up<'a>(&mut self, services: &[&'a str]) -> Result<Vec<&'a str>> {
         let before = self.containers().await?;
-        self.hand_on_volumes(services, &before).await.context(ProjectFailure::NoDocker)?;
+        let model = self.model_for(services, &before).await.context(ProjectFailure::NoDocker)?;
         let options = std::mem::take(&mut self.options);
         let outcome = async {
-            self.replace_other_images(services, &before).await?;
-            self.project.up(&self.prepared.model, &self.parent, options, services, &self.old).await
+            self.replace_other_images(&model, services, &before).await?;
+            self.project.up(&model, &self.parent, options, services, &self.old).await
         }
         .await;
         let (all, mut untried) = (self.containers().await?, Vec::new());
@@ -176,23 +177,32 @@ impl Run<'_> {
         Ok(untried)
     }
 
-    /// Compose hands the anonymous volumes of a container on to the next one, but not if a prune has removed it.
-    pub(super) async fn hand_on_volumes(&mut self, services: &[&str], all: &[Container]) -> io::Result<()> {
-        for service in services.iter().filter(|service| all.iter().all(|it| it.service() != **service)) {
-            for (target, name) in Places::last_anonymous(self.project, service) {
-                if !self.prepared.model.has_source_for(service, &target)
+    /// The model for a call of Compose that may create the containers of `services`. It names their anonymous volumes.
+    /// Compose hands those on from the old container, but a prune may have removed that one, even during the call.
+    pub(super) async fn model_for(&self, services: &[&str], all: &[Container]) -> io::Result<Model> {
+        let mut model = self.prepared.model.clone();
+        for service in services {
+            let newest = all.iter().find(|it| it.service() == *service);
+            for (target, last) in Places::last_anonymous(self.project, service) {
+                if let Some(name) = newest.map_or(last, |it| it.volume_at(&target)?.name.clone())
+                    && !model.has_source_for(service, &target)
                     && docker::volume(&name).await?.is_some()
                 {
-                    self.prepared.model.name_volume(service, &target, &name);
+                    model.name_volume(service, &target, &name);
                 }
             }
         }
-        Ok(())
+        Ok(model)
     }
 
     /// Replaces the containers that have another image than the one that their service is to start with. Compose goes
     /// by a label, and an updater copies that label to a container with a new image.
-    pub(super) async fn replace_other_images(&self, services: &[&str], all: &[Container]) -> Result<()> {
+    pub(super) async fn replace_other_images(
+        &self,
+        model: &Model,
+        services: &[&str],
+        all: &[Container],
+    ) -> Result<()> {
         let images = self.book.lock().await.record.images.clone();
         let has_other =
             |it: &&Container| images.get(it.service()).is_some_and(|ran| ran.image.id != it.image);
@@ -202,7 +212,7 @@ impl Run<'_> {
             return Ok(());
         }
         let replace = ["up", "--no-start", "--no-deps", "--force-recreate"];
-        self.prepared.model.run(&self.parent, &[&replace[..], &stale].concat()).await
+        model.run(&self.parent, &[&replace[..], &stale].concat()).await
     }
 
     /// Makes Compose use the image that the service's files may meet, and records it.
