@@ -1,7 +1,7 @@
 //! Keeps systemd from stopping the units of services at shutdown before the daemon has done so, in their order.
 //!
 //! ```text
-//!   shutdown:  sfha.service ─▶ sfha-order-HASH.service ─▶ the units of all services
+//!   shutdown:  sfha.service ─▶ sfha-order-HASH.service ─▶ the units of all services, and what they are ordered after
 //! ```
 //!
 //! The unit in between is transient, so systemd need not reload. It cannot be changed: other services get a new one.
@@ -76,8 +76,8 @@ async fn order(
     Ok(())
 }
 
-/// These units and what stops with them, except those that are ordered after the daemon: that would be a cycle, which
-/// systemd breaks by dropping any of its jobs.
+/// These units, what stops with them and what they need, except those that are ordered after the daemon: that would be a
+/// cycle, which systemd breaks by dropping any of its jobs.
 async fn orderable(
     systemd: &Systemd,
     units: &BTreeSet<String>,
@@ -97,7 +97,8 @@ async fn orderable(
         }
         for (part, earlier) in known[unit].clone() {
             if !later.contains(&part) && !earlier.iter().any(|other| later.contains(other)) {
-                all.insert(part);
+                // The daemon's stop of a unit ignores systemd's order, and so does all that would wait for that stop.
+                all.extend(earlier.into_iter().filter(|it| !is_timer(it)).chain([part]));
                 continue;
             }
             // `later` lacks a timer that was not loaded.

@@ -29,7 +29,7 @@ const PACKAGE_FILES: [&str; 3] =
 const COROSYNC: [&str; 2] = ["/usr/sbin/corosync", "/usr/local/sbin/corosync"];
 
 /// Paths below [`PREFIX`] unless they are absolute, and their contents.
-pub(super) const TEXTS: [(&str, &str); 14] = [
+pub(super) const TEXTS: [(&str, &str); 16] = [
     ("lib/systemd/system/sfha.service", include_str!("../../../assets/systemd/sfha.service")),
     ("lib/systemd/system/sfha-wg.service", include_str!("../../../assets/systemd/sfha-wg.service")),
     ("lib/systemd/system/sfha-guard.service", include_str!("../../../assets/systemd/sfha-guard.service")),
@@ -49,6 +49,8 @@ pub(super) const TEXTS: [(&str, &str); 14] = [
         include_str!("../../../assets/systemd/corosync.conf"),
     ),
     ("lib/systemd/system/docker.service.d/sfha.conf", include_str!("../../../assets/systemd/docker.conf")),
+    ("lib/systemd/system/sfha.slice.d/sfha.conf", include_str!("../../../assets/systemd/slices.conf")),
+    ("lib/systemd/system/sfha-.slice.d/sfha.conf", include_str!("../../../assets/systemd/slices.conf")),
     ("lib/sysusers.d/sfha.conf", include_str!("../../../assets/systemd/sfha.sysusers")),
     ("lib/tmpfiles.d/sfha.conf", include_str!("../../../assets/systemd/sfha.tmpfiles")),
     ("/etc/NetworkManager/conf.d/90-sfha.conf", include_str!("../../../assets/host/network-manager.conf")),

@@ -16,7 +16,9 @@ impl Systemd {
             ("After", Variant::from(units)),
             ("Before", Variant::from(vec![DAEMON.to_owned()])),
         ];
-        match self.start_transient(name, vec!["/bin/true".to_owned()], settings).await {
+        // If it waited for a unit whose start hangs, so would the next start of the daemon.
+        match self.start_transient(name, "ignore-dependencies", vec!["/bin/true".to_owned()], settings).await
+        {
             Err(error) if error.refusal().as_deref() != Some("org.freedesktop.systemd1.UnitExists") => {
                 Err(error)
             }
@@ -26,7 +28,7 @@ impl Systemd {
 
     /// Runs a command as the unit `name`, outside the daemon's sandbox.
     pub async fn spawn(&self, name: &str, command: Vec<String>) -> Result<(), SystemdError> {
-        self.start_transient(name, command, Vec::new()).await
+        self.start_transient(name, "fail", command, Vec::new()).await
     }
 
     /// The same for a command that serves the daemon on its standard input, during a shutdown too.
@@ -44,12 +46,13 @@ impl Systemd {
             ("TimeoutStopUSec", Variant::from(1_000_000_u64)),
             ("LimitCORE", Variant::from(0_u64)),
         ];
-        self.start_transient(name, command, settings).await
+        self.start_transient(name, "fail", command, settings).await
     }
 
     async fn start_transient(
         &self,
         name: &str,
+        mode: &str,
         command: Vec<String>,
         mut settings: Vec<(&str, Variant<'_>)>,
     ) -> Result<(), SystemdError> {
@@ -63,7 +66,7 @@ impl Systemd {
                 properties.push((key.to_owned(), OwnedVariant::try_from(value)?));
             }
             let manager = self.manager().await?;
-            manager.start_transient_unit(name.to_owned(), "fail".to_owned(), properties, Vec::new()).await
+            manager.start_transient_unit(name.to_owned(), mode.to_owned(), properties, Vec::new()).await
         };
         self.call("start", name, start).await.map(drop)
     }
