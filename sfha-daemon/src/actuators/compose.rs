@@ -39,6 +39,7 @@ mod adoption;
 mod approval;
 mod data;
 mod docker_root;
+mod firewall;
 mod fresh_volumes;
 mod hardware;
 mod inputs;

@@ -46,7 +46,7 @@ pub async fn follow(core: CoreHandle, systemd: Systemd, found: watch::Sender<Pub
 async fn look(state: &ClusterState, systemd: &Systemd) -> anyhow::Result<PublishedPorts> {
     // A question on Docker's socket would start a Docker that does not run.
     let is_wanted = !state.vips.is_empty() && std::path::Path::new(docker::SOCKET).exists();
-    if !is_wanted || systemd.active_state("docker.service").await? != "active" {
+    if !is_wanted || systemd.active_state(docker::UNIT).await? != "active" {
         return Ok(PublishedPorts::new());
     }
     let (containers, mut covers) = (docker::list_of_running().await?, Vec::new());

@@ -23,6 +23,7 @@ pub mod networks;
 pub mod output;
 
 pub const SOCKET: &str = "/run/docker.sock";
+pub const UNIT: &str = "docker.service";
 
 /// For a question. Docker may hang for ever.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
@@ -404,9 +405,16 @@ pub struct Info {
     pub processors: Option<u32>,
     #[serde(default)]
     runtimes: Value,
+    #[serde(default)]
+    firewall_backend: Value,
 }
 
 impl Info {
+    /// Before Docker 29, there is no other way to the firewall.
+    pub fn uses_iptables(&self) -> bool {
+        self.firewall_backend["Driver"].as_str().is_none_or(|it| it.starts_with("iptables"))
+    }
+
     /// The first number of Docker's version; 0 if it has none.
     pub fn release(&self) -> u32 {
         self.server_version.split('.').next().and_then(|it| it.parse().ok()).unwrap_or(0)

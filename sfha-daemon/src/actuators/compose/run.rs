@@ -24,7 +24,7 @@ use super::namesakes::Namesakes;
 use super::notes::{Note, Report, Settings};
 use super::surroundings::Surroundings;
 use super::watched::Watched;
-use super::{KILL_INTERVAL, Project, Version, data, plan, reason, unreplicated, version};
+use super::{KILL_INTERVAL, Project, Version, data, firewall, plan, reason, unreplicated, version};
 use crate::io::cgroups;
 use crate::io::docker::{self, Container, Info};
 
@@ -124,7 +124,13 @@ impl Project {
 
     async fn run(&self) -> Result<()> {
         let (begun, settings) = (Instant::now(), self.noted::<Settings>(Note::Settings));
-        let (model, info) = tokio::join!(self.approved_model(), docker::info());
+        let info = async {
+            if let Err(error) = firewall::restore_rules().await {
+                warn!(%error, "cannot make sure that Docker has its firewall rules");
+            }
+            docker::info().await
+        };
+        let (model, info) = tokio::join!(self.approved_model(), info);
         let info = info.context(ProjectFailure::NoDocker)?;
         let record = self.record(settings.as_ref())?;
         let written = match model {

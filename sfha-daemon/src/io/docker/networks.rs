@@ -33,6 +33,11 @@ impl Network {
         self.driver == "bridge"
     }
 
+    /// For Docker's default network, this is false if Docker is set to leave the firewall alone.
+    pub fn masquerades(&self) -> bool {
+        self.options["com.docker.network.bridge.enable_ip_masquerade"] == "true"
+    }
+
     pub fn subnets(&self) -> impl Iterator<Item = IpNet> {
         self.ipam["Config"]
             .as_array()
