@@ -93,28 +93,31 @@ impl Stop<'_> {
             |units: &Units, state| units.iter().any(|(unit, it)| unit == self.unit && it.activity == state);
         let limit = deadline.saturating_duration_since(Instant::now()).max(KILL_DEADLINE);
         match ServiceKind::of(self.unit) {
-            ServiceKind::Systemd => {}
+            ServiceKind::Systemd => {
+                if let Some(remains) = self.kept.note(self.name, |evidence| evidence.judge(&after)) {
+                    return Err(remains);
+                }
+                if self.kept.evidence(self.name).verdict != StopProof::Confirmed {
+                    return Ok(());
+                }
+            }
             ServiceKind::Compose(location) => {
-                let project = Project::at(location);
-                let is_gone =
-                    project.finish_stop(self.systemd, !is(&before, Activity::Inactive), limit).await;
-                return if is_gone { Ok(()) } else { Err(self.remains(RemainsReason::Unknown)) };
+                let was_started = !is(&before, Activity::Inactive);
+                if !Project::at(location).finish_stop(self.systemd, was_started, limit).await {
+                    return Err(self.remains(RemainsReason::Unknown));
+                }
             }
             ServiceKind::Ocf(_) => {
                 let has_stopped = is(&before, Activity::Active) && is(&after, Activity::Inactive);
-                let is_gone =
-                    has_stopped || ocf::stop(self.systemd, &self.kept.ocf_folder(), self.unit, limit).await;
-                return if is_gone { Ok(()) } else { Err(self.remains(RemainsReason::Agent)) };
+                if !has_stopped && !ocf::stop(self.systemd, &self.kept.ocf_folder(), self.unit, limit).await {
+                    return Err(self.remains(RemainsReason::Agent));
+                }
             }
         }
-        if let Some(remains) = self.kept.note(self.name, |evidence| evidence.judge(&after)) {
-            return Err(remains);
-        }
-        if self.kept.evidence(self.name).verdict == StopProof::Confirmed {
-            for unit in &units {
-                // A failed unit would make the next stop uncertain, too. The call fails for a unit that is not loaded.
-                let _ = self.systemd.reset_failed(unit).await;
-            }
+        for (unit, _) in after.iter().filter(|(_, it)| it.activity == Activity::Failed) {
+            // Monitoring would report a failed unit, and it would make the next stop uncertain. The call fails for a
+            // unit that is no longer loaded.
+            let _ = self.systemd.reset_failed(unit).await;
         }
         Ok(())
     }
