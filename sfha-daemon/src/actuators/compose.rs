@@ -431,6 +431,9 @@ impl Project {
             }
             tokio::time::sleep(KILL_INTERVAL).await;
         }
+        if !was_started && systemd.active_state(docker::UNIT).await.is_ok_and(|it| it != "active") {
+            docker::wait_for_start().await;
+        }
         let listed =
             tokio::time::timeout(if was_started { LIST_TIMEOUT } else { limit }, self.foreign()).await;
         let Ok(Ok(foreign)) = listed else { return was_started && !self.has_processes() };

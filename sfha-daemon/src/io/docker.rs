@@ -28,6 +28,9 @@ pub const UNIT: &str = "docker.service";
 /// For a question. Docker may hang for ever.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// Docker answers nothing while it loads its containers, as after a boot.
+const START_TIMEOUT: Duration = Duration::from_mins(5);
+
 /// For a question that other nodes wait for.
 pub const QUICK_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -386,6 +389,12 @@ pub async fn container(id: &str) -> io::Result<Option<Container>> {
 /// Inspects a volume. Its options may hold a password.
 pub async fn volume(name: &str) -> io::Result<Option<Value>> {
     get(&format!("/volumes/{}", escaped(name))).await
+}
+
+/// Returns at once if Docker is not starting at all.
+pub async fn wait_for_start() {
+    // The next question gets the same error.
+    let _ = call(Method::GET, "/_ping", "", START_TIMEOUT).await;
 }
 
 pub async fn ping() -> io::Result<()> {

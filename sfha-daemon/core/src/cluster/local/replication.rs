@@ -278,6 +278,8 @@ impl Local {
             Some(step) => {
                 if step == Step::Start {
                     database.import.note(answer.problem(), now);
+                } else if step == Step::Stop && answer == Answer::Done {
+                    self.services.findings.forget(name);
                 }
                 let situation = situation(cx, &database);
                 database.copy.answered(step, answer, &situation, now);

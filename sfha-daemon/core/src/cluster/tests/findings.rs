@@ -23,7 +23,7 @@ fn add_fs(lab: &mut Lab, request: u64, device: &str, elsewhere: Elsewhere) {
     assert!(lab.applied(request), "{:?}", lab.answers);
 }
 
-fn remains() -> Remains {
+pub(super) fn remains() -> Remains {
     Remains { unit: "db.service".into(), reason: RemainsReason::CommandFailed, processes: Vec::new() }
 }
 

@@ -133,6 +133,15 @@ fn the_most_advanced_copy_takes_over_before_its_vip_and_nothing_fails_back() {
 }
 
 #[test]
+fn a_failed_stop_of_a_copy_is_forgotten_once_it_has_stopped() {
+    let mut lab = Lab::new(3);
+    lab.tell(3, Event::StopFailed { name: "db".into(), remains: super::findings::remains() });
+    lab.propose(1, 1, add(service(&[], 1)));
+    lab.pass(10_000);
+    assert_eq!((status(&lab, 1).remains.len(), in_sync(&lab)), (0, "n1 n2 n3".into()));
+}
+
+#[test]
 fn other_data_is_neither_followed_nor_replaced_before_an_operator_agrees() {
     let mut lab = Lab::new(3);
     configure(&mut lab, 1, |it| drop(it.services.insert("db".into(), service(&[], 1))));
