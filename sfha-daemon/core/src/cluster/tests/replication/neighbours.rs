@@ -71,6 +71,30 @@ fn a_service_that_has_failed_on_all_nodes_is_tried_again_in_place() {
 }
 
 #[test]
+fn services_that_fail_on_both_servers_do_not_take_their_group_back_and_forth() {
+    let names = ["db", "one", "two", "web"];
+    // Whether they are critical, how many of them fail, and how often the group moves.
+    for (critical, failing, moves) in [(true, 3, 1), (false, 3, 0), (false, 4, 1)] {
+        let only = vec!["n1".to_owned(), "n2".to_owned()];
+        let project = |name| Service { critical, only: only.clone(), ..application(&format!("/srv/{name}")) };
+        let mut lab = lab(project("db"));
+        for (request, name) in (10..).zip(&names[1..]) {
+            configure(&mut lab, request, |it| drop(it.services.insert(name.to_string(), project(name))));
+        }
+        lab.done.clear();
+        for name in names[..failing].iter().cycle().take(100) {
+            lab.holders(name).into_iter().for_each(|node| unit(&mut lab, node, name, UnitState::Failed));
+            lab.pass(1000);
+        }
+        assert_eq!(
+            lab.done.iter().filter(|it| it.ends_with("acquire a")).count(),
+            moves,
+            "{critical} {failing}"
+        );
+    }
+}
+
+#[test]
 fn a_service_that_is_not_critical_only_moves_if_its_node_is_at_fault_or_nothing_else_runs() {
     let without_docker = |lab: &mut Lab| {
         let condition =
