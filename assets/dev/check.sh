@@ -8,7 +8,7 @@ say "format"
 cargo fmt --all --check
 
 say "scripts"
-shellcheck -x .ci/run assets/dev/*.sh assets/debian/pre* assets/debian/post* assets/completion/*.bash tests/src/guest/*.sh \
+shellcheck -x .ci/run assets/dev/*.sh assets/debian/pre* assets/debian/post* assets/completion/*.bash tests/src/*/*.sh \
 	tests/applications/*.sh tests/applications/*/*.sh
 
 # needrestart reads it with a variable of its own.

@@ -68,7 +68,7 @@ for what in "$@"; do
 		;;
 	all)
 		packages="$packages qemu-system-x86 linux-image-amd64 drbd-utils nfs-kernel-server libfaketime
-			linux-image-6.12-amd64 restic jq"
+			linux-image-6.12-amd64 restic jq qemu-utils socat openssh-client"
 		;;
 	check)
 		# Clippy builds libFuzzer with the fuzz targets, which needs g++.

@@ -30,7 +30,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail, ensure};
 
 use self::kernel::Kernel;
-use crate::lab::{Lab, LabOptions, Node};
+use crate::lab::{Lab, LabOptions, Node, quoted};
 
 const QEMU: &str = "qemu-system-x86_64";
 
@@ -253,22 +253,4 @@ fn read_lines(child: &mut Child) -> Receiver<String> {
         });
     }
     rx
-}
-
-/// Quotes an argument for a shell.
-fn quoted(word: &str) -> String {
-    format!("'{}'", word.replace('\'', "'\\''"))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_quoted_word_is_one_word_for_a_shell() {
-        let word = "it's $HOME; \"x\"";
-        let output =
-            Command::new("sh").args(["-c", &format!("printf %s {}", quoted(word))]).output().unwrap();
-        assert_eq!(String::from_utf8_lossy(&output.stdout), word);
-    }
 }

@@ -23,6 +23,7 @@ mod client;
 mod exec;
 mod image;
 mod line;
+mod machine;
 mod nat;
 mod netlink;
 mod netns;
@@ -52,11 +53,12 @@ use anyhow::{Context, Result, anyhow, ensure};
 use nix::mount::{MsFlags, mount};
 
 pub use address::Address;
-pub use bare::{Debian, bare_debian, debian_13_with_services};
+pub use bare::{Debian, bare_debian, debian_13_with_services, machine_system};
 pub use cgroup::limit_cpu_of;
 pub use client::Client;
 pub use exec::Task;
 pub use line::{Lane, Line};
+pub(crate) use machine::quoted;
 pub use nat::Nat;
 pub use node::Node;
 pub use probe_report::{AnswerRun, ProbeReport, Silence};
@@ -65,7 +67,7 @@ pub(crate) use process::run;
 pub use process::{Output, ProcessId};
 pub use switch::Endpoint;
 pub use volatile::PLAIN_FOLDER;
-pub use wait::{wait_for, wait_until};
+pub use wait::{stretched, wait_for, wait_until};
 pub use watch_report::{Holding, WatchReport};
 pub use watcher::AddressWatcher;
 
@@ -90,6 +92,7 @@ pub struct LabOptions {
     sites: Vec<(Vec<usize>, Line)>,
     boot: bool,
     base: PathBuf,
+    machines: Vec<PathBuf>,
     disk: Option<(String, u64)>,
     has_volatile_disks: bool,
     real_disk: Option<PathBuf>,
@@ -107,6 +110,7 @@ impl LabOptions {
             sites: Vec::new(),
             boot: true,
             base: PathBuf::from("/"),
+            machines: Vec::new(),
             disk: None,
             has_volatile_disks: false,
             real_disk: None,
@@ -160,6 +164,12 @@ impl LabOptions {
     pub fn of_system(mut self, root: impl Into<PathBuf>) -> Self {
         self.base = root.into();
         self
+    }
+
+    /// Makes the nodes emulated machines, one for each [`machine_system`]. They take no package, router, line or disk
+    /// from these options.
+    pub fn of_machines(self, systems: Vec<PathBuf>) -> Self {
+        Self { nodes: systems.len(), machines: systems, ..self }
     }
 
     /// Mounts a small disk of that many bytes at that path in every node, so that a test can fill it.
@@ -247,6 +257,9 @@ impl Lab {
             nodes.iter().try_for_each(|node| router.add_node(*node))?;
         }
         drop(lock);
+        if !options.machines.is_empty() {
+            return self.build_machines(&options.machines);
+        }
         let image = Image::of(&self.place, &options.base);
         let names: Vec<_> = self.nodes.iter().map(|node| (node.outside_ip(), node.name())).collect();
         image.build(&self.place, &names, &options.packages)?;

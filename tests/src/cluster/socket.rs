@@ -9,7 +9,7 @@ use serde_json::Value;
 use sfha_proto::Failure;
 use sfha_proto::message::{Outcome, RequestLine, Response};
 
-use crate::lab::Node;
+use crate::lab::{Node, stretched};
 
 /// A daemon that takes longer counts as not running.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
@@ -21,9 +21,8 @@ pub(crate) fn call(node: &Node, method: &str) -> Result<Value> {
 
 /// The result of a method, or the daemon's refusal.
 pub fn request(node: &Node, method: &str, params: Value, limit: Duration) -> Result<Result<Value, Failure>> {
-    // The socket is in the node's memory, so it is reached through one of its processes.
-    let path = format!("/proc/{}/root{}", node.pid()?, sfha_proto::SOCKET_PATH);
-    let mut stream = UnixStream::connect(path).context("the daemon does not listen")?;
+    let mut stream = UnixStream::connect(node.daemon_socket()?).context("the daemon does not listen")?;
+    let limit = stretched(limit);
     stream.set_read_timeout(Some(limit))?;
     stream.set_write_timeout(Some(limit))?;
     let request = RequestLine { id: 1, method: method.to_owned(), params };

@@ -16,7 +16,7 @@ use sfha_daemon::lock::lock;
 
 use super::{program, sql};
 use crate::cluster::MAX_WAIT;
-use crate::lab::{Lab, Node, wait_until};
+use crate::lab::{Lab, Node, stretched, wait_until};
 
 const INTERVAL: Duration = Duration::from_millis(20);
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(50);
@@ -45,9 +45,9 @@ struct Session {
 
 impl Session {
     fn open(host: Ipv4Addr) -> Result<Self> {
-        TcpStream::connect_timeout(&(host, 5432).into(), CONNECT_TIMEOUT)?;
+        TcpStream::connect_timeout(&(host, 5432).into(), stretched(CONNECT_TIMEOUT))?;
         let (own, other) = UnixStream::pair()?;
-        own.set_read_timeout(Some(ANSWER_TIMEOUT))?;
+        own.set_read_timeout(Some(stretched(ANSWER_TIMEOUT)))?;
         let mut psql = Command::new(program("psql"));
         psql.args(["-Xqw", "-o", "/dev/null", &format!("host={host} user=postgres sslmode=disable")]);
         psql.stdin(OwnedFd::from(other.try_clone()?)).stdout(OwnedFd::from(other)).stderr(Stdio::null());
@@ -71,7 +71,8 @@ impl Drop for Session {
 }
 
 fn repeat(lab: &Lab, hosts: &[Ipv4Addr], interval: Duration, statement: fn(u64) -> String) -> Result<Log> {
-    let log = Log::default();
+    // An emulated machine has little processor time even for each of its own seconds.
+    let (log, interval) = (Log::default(), stretched(stretched(interval)));
     for host in hosts.iter().copied() {
         let log = Arc::downgrade(&log);
         let session = move || -> Result<()> {

@@ -4,17 +4,19 @@ use std::ffi::CString;
 use std::fs::File;
 use std::io::{Read, Write};
 use std::os::unix::process::CommandExt;
+use std::path::Path;
 use std::process::{Child, Command};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use nix::fcntl::{OFlag, OpenHow, ResolveFlag, open, openat2};
 use nix::sys::stat::{Mode, mkdirat};
 
 use super::cgroup::Cgroup;
 use super::node::Node;
 use super::process::{Output, code_of, output_within, wait_within};
+use super::wait::stretched;
 
 /// Default timeout of a command.
 const EXEC_TIMEOUT: Duration = Duration::from_secs(120);
@@ -33,7 +35,8 @@ impl Node {
     /// As [`exec_within`](Self::exec_within), with text on standard input.
     pub fn exec_with_input(&self, timeout: Duration, command: &[&str], input: &str) -> Result<Output> {
         let group = self.task_group()?;
-        let result = output_within(&mut self.entering(&group, command)?, input, timeout, Some(&group));
+        let result =
+            output_within(&mut self.entering(&group, command)?, input, stretched(timeout), Some(&group));
         // Background processes of the command keep the group until the node ends.
         group.remove();
         result.with_context(|| self.label(command))
@@ -72,6 +75,9 @@ impl Node {
     }
 
     fn entering(&self, group: &Cgroup, command: &[&str]) -> Result<Command> {
+        if let Some(machine) = self.machine() {
+            return Ok(machine.entering(group, command));
+        }
         let mut nsenter = group.command("nsenter");
         nsenter.args(["-t", &self.pid()?.to_string(), "-a", "--"]).args(command);
         nsenter.env_clear().envs([
@@ -99,8 +105,22 @@ impl Node {
         format!("{}: {}", self.name(), command.join(" "))
     }
 
-    /// Writes and syncs a file in the node, making the folders it is in; also while the node is off.
+    /// Copies a file of this machine into the running node.
+    pub fn upload(&self, file: &Path, path: &str) -> Result<()> {
+        let status = self
+            .command(&["dd", "status=none", "bs=1M", &format!("of={path}")])?
+            .stdin(File::open(file)?)
+            .status()?;
+        ensure!(status.success(), "{}: cannot write {path}", self.name());
+        Ok(())
+    }
+
+    /// Writes and syncs a file in the node, making the folders it is in; also while a container is off.
     pub fn write_file(&self, path: &str, content: &str) -> Result<()> {
+        if self.machine().is_some() {
+            let script = ["sh", "-ec", r#"mkdir -p "${0%/*}"; cat >"$0"; sync "$0""#, path];
+            return self.exec_with_input(EXEC_TIMEOUT, &script, content)?.ok().map(drop);
+        }
         self.make_folders(path)?;
         let flags = OFlag::O_WRONLY | OFlag::O_CREAT | OFlag::O_TRUNC;
         let mut file = self.open(path, flags)?;
@@ -109,8 +129,11 @@ impl Node {
             .with_context(|| format!("{}: {path}", self.name()))
     }
 
-    /// Reads a file in the node; also while the node is off, except for files in memory (`/run`, `/tmp`).
+    /// Reads a file in the node; also while a container is off, except for files in memory (`/run`, `/tmp`).
     pub fn read_file(&self, path: &str) -> Result<String> {
+        if self.machine().is_some() {
+            return self.exec_ok(&["cat", path]);
+        }
         let mut text = String::new();
         self.open(path, OFlag::O_RDONLY)?.read_to_string(&mut text)?;
         Ok(text)

@@ -1,4 +1,5 @@
-//! A node: a whole Debian system in a container, with a disk of its own that survives its power cut.
+//! A node: a whole Debian system in a container or on an [emulated machine](super::machine), with a disk of its own that
+//! survives its power cut.
 
 use std::fs::{self, File};
 use std::net::{IpAddr, Ipv4Addr};
@@ -13,6 +14,7 @@ use anyhow::{Context, Result, bail};
 
 use super::address::{self, Address};
 use super::cgroup::Cgroup;
+use super::machine::Machine;
 use super::nat::Router;
 use super::netns;
 use super::place::Place;
@@ -89,6 +91,19 @@ impl Node {
     pub(crate) fn keep_data_in(&self, folder: &std::path::Path) -> Result<()> {
         DATA_FOLDERS.iter().try_for_each(|it| fs::create_dir_all(folder.join(it)))?;
         Ok(std::os::unix::fs::symlink(folder, self.dir().join("data"))?)
+    }
+
+    pub(super) fn machine(&self) -> Option<Machine> {
+        Machine::of(&self.dir())
+    }
+
+    /// Where this machine reaches the socket of the node's daemon.
+    pub(crate) fn daemon_socket(&self) -> Result<String> {
+        Ok(match self.machine() {
+            Some(machine) => machine.daemon_socket(),
+            // The socket is in the node's memory, so it is reached through one of its processes.
+            None => format!("/proc/{}/root{}", self.pid()?, sfha_proto::SOCKET_PATH),
+        })
     }
 
     fn recover_disk(&self) -> Result<()> {
@@ -172,26 +187,32 @@ impl Node {
         let start = Instant::now();
         wait_until("its last life to end", LATE_COMMAND_TIMEOUT, || !self.is_running())
             .with_context(|| format!("{} is running already", self.name()))?;
-        forget_machines(|name| name == self.netns());
-        self.recover_disk()?;
-        self.connect()?;
         let boot =
             fs::read_to_string(self.dir().join("boot")).map_or(1, |text| text.parse().unwrap_or(0) + 1);
         fs::write(self.dir().join("boot"), boot.to_string())?;
         let group = self.cgroup()?;
         group.create()?;
+        match self.machine() {
+            Some(machine) => self.set_carrier(self.is_plugged()).and_then(|()| machine.boot(self, &group)),
+            None => self.boot_container(&group),
+        }
+        .with_context(|| format!("{} does not boot; console: {}", self.name(), self.console()))?;
+        Ok(start.elapsed())
+    }
+
+    fn boot_container(&self, group: &Cgroup) -> Result<()> {
+        forget_machines(|name| name == self.netns());
+        self.recover_disk()?;
+        self.connect()?;
         let socket = self.dir().join("notify");
         let _ = fs::remove_file(&socket);
         let notices = UnixDatagram::bind(&socket).context("cannot listen for the end of the boot")?;
-        let mut child = self.start(&group, &socket)?;
-        let leader = self.await_ready(&mut child, &notices, start + BOOT_TIMEOUT);
+        let mut child = self.start(group, &socket)?;
+        let leader = self.await_ready(&mut child, &notices, Instant::now() + BOOT_TIMEOUT);
         // Only reaps the process: its control group shows when it ends.
         thread::spawn(move || child.wait());
-        let leader =
-            leader.with_context(|| format!("{} does not boot; console: {}", self.name(), self.console()))?;
-        fs::write(self.dir().join("leader"), leader.to_string())?;
-        group.child("exec").create()?;
-        Ok(start.elapsed())
+        fs::write(self.dir().join("leader"), leader?.to_string())?;
+        group.child("exec").create()
     }
 
     fn connect(&self) -> Result<()> {
@@ -279,11 +300,15 @@ impl Node {
     /// Shuts the node down: services stop first. Its disk stays.
     pub fn shutdown(&self) -> Result<()> {
         let group = self.cgroup()?;
-        // The signal that makes systemd power off.
-        let power_off = libc::SIGRTMIN() + 4;
-        // SAFETY: the call takes two numbers.
-        let result = unsafe { libc::kill(i32::try_from(self.pid()?)?, power_off) };
-        nix::errno::Errno::result(result)?;
+        if self.machine().is_some() {
+            self.exec_ok(&["systemctl", "--no-block", "reboot"])?;
+        } else {
+            // The signal that makes systemd power off.
+            let power_off = libc::SIGRTMIN() + 4;
+            // SAFETY: the call takes two numbers.
+            let result = unsafe { libc::kill(i32::try_from(self.pid()?)?, power_off) };
+            nix::errno::Errno::result(result)?;
+        }
         wait_until(&format!("{} to shut down", self.name()), BOOT_TIMEOUT * 2, || !group.is_populated())?;
         self.sync_disk()?;
         self.set_carrier(false)
@@ -312,13 +337,14 @@ impl Node {
 
     /// Stops every process of the node where it is. Its kernel is this machine's and goes on: addresses keep answering,
     /// and their lifetimes run out; [`Lab::isolate`](super::Lab::isolate) it too to simulate a frozen VM.
+    /// A machine stops as a whole, and its clock stays behind.
     pub fn pause(&self) -> Result<()> {
-        self.cgroup()?.freeze(true)
+        self.machine().map_or_else(|| self.cgroup()?.freeze(true), |it| it.order("stop").map(drop))
     }
 
     /// Resumes the processes.
     pub fn resume(&self) -> Result<()> {
-        self.cgroup()?.freeze(false)
+        self.machine().map_or_else(|| self.cgroup()?.freeze(false), |it| it.order("cont").map(drop))
     }
 
     /// Starves what runs in the node: it gets that many percent of one processor; `None` removes the limit. Threads
@@ -364,9 +390,12 @@ impl Node {
         netns::within(&self.netns(), work)
     }
 
-    /// The node's journal, filtered by `journalctl`'s own arguments; read from its disk, so it also works while the
-    /// node is off.
+    /// The node's journal, filtered by `journalctl`'s own arguments; read from its disk, so it also works while a
+    /// container is off.
     pub fn journal(&self, args: &[&str]) -> Result<String> {
+        if self.machine().is_some() {
+            return self.exec_ok(&[&["journalctl", "--no-pager", "--quiet"], args].concat());
+        }
         let folder = self.disk().join("var/log/journal");
         let folder = folder.to_string_lossy();
         let mut all = vec!["--no-pager", "--quiet", "-D", &folder];

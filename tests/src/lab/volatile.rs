@@ -125,7 +125,11 @@ impl Node {
 
     /// Stores all that the node has written so far. `sync` in a node would do so for all nodes and this machine.
     pub fn sync_disk(&self) -> Result<()> {
-        Ok(syncfs(File::open(self.disk())?)?)
+        match self.machine() {
+            Some(_) if self.is_running() => self.exec_ok(&["sync"]).map(drop),
+            Some(_) => Ok(()),
+            None => Ok(syncfs(File::open(self.disk())?)?),
+        }
     }
 
     /// Leaves no room on a [volatile disk](super::LabOptions::with_volatile_disks), for any user, also after a boot. It
