@@ -58,9 +58,14 @@ test-lab: ## most other tests on whole nodes, in 25 minutes
 test-slow: setup deb ## the slow tests on whole nodes: emulated guests, random faults, scenarios that seldom break
 	@$(WITH_RELEASE) ./assets/dev/test.sh slow
 
+.PHONY: test-machines
+test-machines: setup deb ## a server's life on emulated machines with their own kernels
+	@$(SETUP) old
+	@old=$$(./assets/dev/old-deb.sh $(lastword $(RELEASES))) && $(WITH_RELEASE) SFHA_OLD_DEB="$$old" ./assets/dev/test.sh machines
+
 .PHONY: test-all
 test-all: setup ## these, DRBD, upgrades from the releases and fuzzing; a second run goes on where the first has stopped
-	@./assets/dev/test-all.sh test test-lab test-slow 'soak-degraded SECONDS=25' demo test-drbd \
+	@./assets/dev/test-all.sh test test-lab test-slow test-machines 'soak-degraded SECONDS=25' demo test-drbd \
 		$(foreach release,$(RELEASES),'upgrade-from REV=$(release)') 'fuzz SECONDS=30 FUZZ_SEED=1'
 
 .PHONY: test-drbd

@@ -5,6 +5,7 @@
 #   lab    most other tests on whole nodes, within a budget (lab-budget.sh)
 #   slow   those in tests/slow-tests.txt, emulated guests, random faults, moto, Debian 13, Ansible and cloud-init
 #   upgrade  from the package SFHA_OLD_DEB
+#   machines  a server's life on emulated machines, with an upgrade from SFHA_OLD_DEB
 # Arguments go to cargo-nextest, and select among the tests of all tiers.
 # With SFHA_TEST_LOG, the output is appended to that file, and the tests that have passed there are skipped.
 set -eu
@@ -14,6 +15,7 @@ set -eu
 slow='binary_id(/^sfha-tests::(guest|chaos)$/) or test(/^clients::moto_|_debian_13$|^automation::(ansible|cloud_init)/)'
 slow="$slow$(sed -n 's/^[^#].*/ or test(=&)/p' tests/slow-tests.txt | tr -d '\n')"
 upgrade='(binary_id(sfha-tests::e2e) and test(/^upgrade::/))'
+machines='test(/^life::machines::/)'
 # They need the lab's packages, but no node.
 databases='binary_id(sfha-drivers::storage) and test(/^(postgresql|redis)::/)'
 on_nodes='binary_id(/^(sfha-tests::(lab|e2e|package)|sfha-daemon::corosync|sfha-wg::mesh)$/)'
@@ -32,7 +34,7 @@ list() {
 	cargo nextest list --run-ignored all --message-format oneline -E "$filter"
 }
 
-tier=${1:?unit, quick, lab, slow or upgrade}
+tier=${1:?unit, quick, lab, slow, upgrade or machines}
 case "$tier" in
 unit) exec cargo nextest run -E "not ($on_nodes or package(sfha-tests) or binary_id(sfha-sim::simulation))" ;;
 upgrade)
@@ -42,8 +44,9 @@ upgrade)
 	fi
 	exec cargo nextest run --no-capture --test e2e --run-ignored all -E "$filter"
 	;;
+machines) exec cargo nextest run --no-capture --no-fail-fast --test e2e --run-ignored all -E "$machines" ;;
 quick) filter="not ($lab) and not ($slow)" ;;
-lab) filter="$lab and not ($slow or $upgrade)" ;;
+lab) filter="$lab and not ($slow or $upgrade or $machines)" ;;
 slow) filter=$slow ;;
 *) die "test.sh: no such tier: $1" ;;
 esac

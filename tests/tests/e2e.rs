@@ -83,6 +83,8 @@ mod internet;
 mod interrupted;
 #[path = "e2e/lan.rs"]
 mod lan;
+#[path = "e2e/life.rs"]
+mod life;
 #[path = "e2e/lines.rs"]
 mod lines;
 #[path = "e2e/links.rs"]

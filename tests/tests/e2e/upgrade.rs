@@ -20,7 +20,7 @@ use crate::redis::{redis, replicate_volatile};
 mod older;
 
 /// The package to upgrade from.
-fn previous() -> PathBuf {
+pub fn previous() -> PathBuf {
     std::env::var_os("SFHA_OLD_DEB").expect("no old package: run `make upgrade-from REV=…`").into()
 }
 

@@ -1,0 +1,198 @@
+//! The life of a protected server, while clients write to it. The steps run on containers and on emulated machines.
+
+use std::cell::Cell;
+use std::thread;
+use std::time::Instant;
+
+use sfha_tests::cluster::{Cluster, MAX_WAIT, VIP, install_in};
+use sfha_tests::database::{self, Writer};
+use sfha_tests::lab::{LabOptions, Node, PLAIN_FOLDER, wait_until};
+use sfha_tests::server::ADDRESS;
+
+#[path = "life/client.rs"]
+mod client;
+#[path = "life/machines.rs"]
+mod machines;
+
+use client::Client;
+
+/// What no journal and no console may have.
+const COMPLAINTS: [&str; 6] = [
+    "ordering cycle",
+    "Failed unmounting",
+    "timed out. Killing",
+    "topping timed out",
+    "cannot stop a container",
+    "stop failed: it starts on no other node",
+];
+
+/// Two servers and a witness.
+struct Life {
+    cluster: Cluster,
+    clients: Vec<Client>,
+    database: Option<Writer>,
+    /// When the present step has made a node fail.
+    failure: Cell<Option<Instant>>,
+}
+
+fn run(node: &Node, script: &str) -> String {
+    let script = format!("export SFHA_LANG=en; exec 2>&1; {script}");
+    let output = node.exec_within(10 * MAX_WAIT, &["sh", "-ec", &script]).unwrap();
+    assert!(output.success(), "{}: {script}\n{}", node.name(), output.stdout);
+    output.stdout
+}
+
+fn at_once(nodes: &[Node], work: impl Fn(&Node) + Sync) {
+    thread::scope(|scope| nodes.iter().for_each(|node| drop(scope.spawn(|| work(node)))));
+}
+
+impl Life {
+    /// Takes nodes that have sfha, of which the first two run Docker.
+    fn begin(cluster: Cluster) -> Self {
+        run(cluster.node(0), include_str!("../../applications/life/install.sh"));
+        cluster.join(1, &cluster.init(0).unwrap().token).unwrap();
+        run(cluster.node(2), &format!("sfha join --witness {}", cluster.token(0).unwrap().token));
+        run(cluster.node(0), "sfha protect --size 512M --yes");
+        let client = |(project, port)| {
+            Client::start(cluster.lab(), project, format!("{ADDRESS}:{port}").parse().unwrap())
+        };
+        let clients = [("shop", 80), ("notes", 81)].map(client).into();
+        Self { cluster, clients, database: None, failure: Cell::default() }
+    }
+
+    fn add_database(&mut self) {
+        at_once(self.servers(), |node| database::install(node, "--wal-segsize=1").unwrap());
+        database::admit_client(self.cluster.node(0)).unwrap();
+        database::replicate(&self.cluster, "").unwrap();
+        self.database = Some(Writer::start(self.cluster.lab(), &[VIP.parse().unwrap()]).unwrap());
+    }
+
+    fn servers(&self) -> &[Node] {
+        &self.members()[..2]
+    }
+
+    fn members(&self) -> &[Node] {
+        &self.cluster.lab().nodes()[..3]
+    }
+
+    fn witness(&self) -> &Node {
+        self.cluster.node(2)
+    }
+
+    fn holder_of(&self, name: &str) -> Option<&Node> {
+        self.cluster.lab().find_node(self.cluster.look(2)?.works_on(name)?).ok()
+    }
+
+    fn holder(&self) -> &Node {
+        self.holder_of("shop").unwrap()
+    }
+
+    fn other(&self, server: &Node) -> &Node {
+        self.cluster.node(1 - server.index())
+    }
+
+    /// Plays a step. All has to be well again afterwards.
+    fn step(&self, name: &str, play: impl FnOnce(&Self)) {
+        let begun = Instant::now();
+        println!("== {name}");
+        play(self);
+        let status = run(self.witness(), "sfha status --wait 4m");
+        assert!(status.contains("All OK"), "{status}");
+        self.answers();
+        self.failure.set(None);
+        at_once(self.members(), is_clean);
+        println!("   {} s", begun.elapsed().as_secs());
+    }
+
+    fn answers(&self) {
+        self.clients.iter().for_each(|it| it.check(self.holder(), self.failure.get()));
+        if let Some(writer) = &self.database {
+            writer.wait_written().unwrap();
+            writer.check(self.holder_of("db").unwrap()).unwrap();
+        }
+    }
+
+    /// Waits until the other server runs all that a server has held.
+    fn is_taken_over_from(&self, server: &Node) {
+        let names = ["shop", "notes", "clock"].into_iter().chain(self.database.as_ref().map(|_| "db"));
+        let is_done =
+            || names.clone().all(|name| self.holder_of(name).is_some_and(|it| it.index() != server.index()));
+        wait_until("the takeover", 2 * MAX_WAIT, is_done)
+            .unwrap_or_else(|it| panic!("{it}\n{}", run(self.witness(), "sfha status")));
+        self.answers();
+    }
+
+    /// The projects stop as at `sfha service stop`: with their signal, and in their order.
+    fn reboots_its_holder(&self) {
+        let holder = self.holder();
+        run(holder, "rm -f /srv/*/data/stops");
+        shut_down(holder);
+        self.is_taken_over_from(holder);
+        let stops = run(self.other(holder), "cd /srv; cat shop/data/stops notes/data/stops clock/data/stops");
+        assert_eq!(stops, "app INT\ndb INT\nnotes INT\nclock INT\n");
+        holder.boot().unwrap();
+    }
+
+    fn loses_the_power_of_its_holder(&self) {
+        let holder = self.holder();
+        self.failure.set(Some(Instant::now()));
+        holder.cut().unwrap();
+        self.is_taken_over_from(holder);
+        holder.boot().unwrap();
+    }
+
+    fn has_its_holder_paused(&self) {
+        let holder = self.holder();
+        self.failure.set(Some(Instant::now()));
+        holder.pause().unwrap();
+        // The kernel of a container goes on answering.
+        self.cluster.lab().isolate(holder.index()).unwrap();
+        self.is_taken_over_from(holder);
+        self.cluster.lab().heal().unwrap();
+        holder.resume().unwrap();
+    }
+
+    /// Debian's rules begin with `flush ruleset`, which deletes Docker's.
+    fn restarts_its_firewalls_and_moves(&self) {
+        let holder = self.holder();
+        at_once(self.servers(), |node| drop(run(node, "systemctl restart nftables")));
+        run(holder, "sfha failover server --yes");
+        assert_ne!(self.holder().index(), holder.index());
+        run(self.witness(), "sfha status --wait 2m; sfha failover server --yes");
+        assert!(self.cluster.status(2).unwrap().services.iter().all(|it| it.failures == 0));
+    }
+}
+
+fn shut_down(node: &Node) {
+    node.shutdown().unwrap();
+    let console = node.console();
+    assert!(!COMPLAINTS.iter().any(|it| console.contains(it)), "{}:\n{console}", node.name());
+}
+
+/// No unit has failed, and nothing has gone wrong at a boot or a shutdown.
+fn is_clean(node: &Node) {
+    assert_eq!(run(node, "systemctl --failed --plain --no-legend"), "", "{}", node.name());
+    let search = format!("journalctl --quiet --grep '{}' || true", COMPLAINTS.join("|"));
+    assert_eq!(run(node, &search), "", "{}", node.name());
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn projects_stop_in_order_at_a_reboot_and_start_after_a_restart_of_the_firewall() {
+    let cluster = Cluster::fresh(LabOptions::unique("life").with_volatile_disks()).unwrap();
+    for node in &cluster.lab().nodes()[..2] {
+        ["docker.io", "docker-compose"].iter().for_each(|it| install_in(node, it).unwrap());
+        node.write_file("/etc/docker/daemon.json", &format!(r#"{{"data-root": "{PLAIN_FOLDER}/docker"}}"#))
+            .unwrap();
+        // systemctl fails on an init script whose links the lab has removed. The host may have another Docker.
+        run(node, "rm -f /etc/init.d/docker /usr/local/bin/docker*; systemctl enable --now docker");
+    }
+    let life = Life::begin(cluster);
+    life.step("it is protected", |_| {});
+    // At the next boot, Docker takes longer to start than a project may take to stop.
+    let slow = "[Service]\nExecStartPre=sh -c 'test -e /run/is-warm || sleep 25; touch /run/is-warm'\n";
+    life.holder().write_file("/etc/systemd/system/docker.service.d/slow.conf", slow).unwrap();
+    life.step("a reboot of the holder", Life::reboots_its_holder);
+    life.step("a restart of the firewalls", Life::restarts_its_firewalls_and_moves);
+    life.step("a paused holder", Life::has_its_holder_paused);
+}

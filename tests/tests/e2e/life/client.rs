@@ -1,0 +1,68 @@
+//! A client that writes to a project all the time, and remembers what was acknowledged.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::{self, Read as _, Write as _};
+use std::net::{SocketAddr, TcpStream};
+use std::sync::{Arc, Mutex};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use sfha_daemon::lock::lock;
+use sfha_tests::cluster::MAX_WAIT;
+use sfha_tests::lab::{Lab, Node, stretched, wait_until};
+
+const INTERVAL: Duration = Duration::from_secs(1);
+const TIMEOUT: Duration = Duration::from_secs(1);
+
+/// A failure may lose the writes that were sent this long before it, or later.
+const LAG: Duration = Duration::from_secs(5);
+
+pub struct Client {
+    project: &'static str,
+    /// The acknowledged numbers, with the times at which they were sent.
+    written: Arc<Mutex<BTreeMap<u64, Instant>>>,
+}
+
+fn write(address: SocketAddr, number: u64) -> io::Result<bool> {
+    let mut stream = TcpStream::connect_timeout(&address, stretched(TIMEOUT))?;
+    stream.set_read_timeout(Some(stretched(TIMEOUT)))?;
+    stream.write_all(format!("GET /cgi-bin/write?{number} HTTP/1.0\r\n\r\n").as_bytes())?;
+    let mut answer = String::new();
+    stream.read_to_string(&mut answer).map(|_| answer.ends_with("written"))
+}
+
+impl Client {
+    pub fn start(lab: &Lab, project: &'static str, address: SocketAddr) -> Self {
+        let client = Self { project, written: Arc::default() };
+        let written = Arc::downgrade(&client.written);
+        let work = move || {
+            for number in 0.. {
+                let Some(written) = written.upgrade() else { return };
+                let sent = Instant::now();
+                if write(address, number).unwrap_or(false) {
+                    lock(&written).insert(number, sent);
+                }
+                thread::sleep(stretched(INTERVAL));
+            }
+        };
+        lab.client().within_network(|| Ok(thread::spawn(work))).unwrap();
+        client
+    }
+
+    /// Waits for an answer. The project on `holder` must then have all writes, except those that a `failure` may lose.
+    pub fn check(&self, holder: &Node, failure: Option<Instant>) {
+        let (now, project) = (Instant::now(), self.project);
+        let has_answered = || lock(&self.written).last_key_value().is_some_and(|(_, sent)| *sent > now);
+        wait_until(&format!("an answer of {project}"), MAX_WAIT, has_answered).unwrap();
+        let mut lost = lock(&self.written).clone();
+        let file = holder.read_file(&format!("/srv/{project}/data/writes")).unwrap();
+        // A power cut can leave zeros in the file.
+        let found =
+            BTreeSet::from_iter(file.lines().flat_map(|it| it.trim_start_matches('\0').parse::<u64>()));
+        lost.retain(|number, _| !found.contains(number));
+        let is_excused =
+            |sent: &Instant| failure.is_some_and(|it| *sent + stretched(LAG) > it && *sent < now);
+        assert!(lost.values().all(is_excused), "{project} has lost {:?}", lost.keys());
+        lock(&self.written).retain(|number, _| !lost.contains_key(number));
+    }
+}
