@@ -76,7 +76,12 @@ fn services_that_fail_on_both_servers_do_not_take_their_group_back_and_forth() {
     // Whether they are critical, how many of them fail, and how often the group moves.
     for (critical, failing, moves) in [(true, 3, 1), (false, 3, 0), (false, 4, 1)] {
         let only = vec!["n1".to_owned(), "n2".to_owned()];
-        let project = |name| Service { critical, only: only.clone(), ..application(&format!("/srv/{name}")) };
+        let project = |name| Service {
+            critical,
+            restarts: 2,
+            only: only.clone(),
+            ..application(&format!("/srv/{name}"))
+        };
         let mut lab = lab(project("db"));
         for (request, name) in (10..).zip(&names[1..]) {
             configure(&mut lab, request, |it| drop(it.services.insert(name.to_string(), project(name))));
