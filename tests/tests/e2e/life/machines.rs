@@ -138,14 +138,13 @@ impl Life {
         run(first, "sfha node remove node4 --yes");
     }
 
-    /// The room of a volume stays reserved on its disk.
+    /// `fstrim` gives the unused room of a volume away, and sfha reserves it again.
     fn is_trimmed(&self) {
         at_once(self.servers(), |node| {
-            let blocks =
-                || run(node, "stat -c %b /var/lib/sfha-volumes/shop.img").trim().parse::<u64>().unwrap();
-            let before = blocks();
             run(node, "fstrim --all");
-            assert!(blocks() >= before, "{}", node.name());
+            let is_whole =
+                "set -- $(stat -c '%b %s' /var/lib/sfha-volumes/shop.img); test $(($1 * 512)) -ge $2";
+            wait_until("the room of the volume", 2 * MAX_WAIT, || node.sh(is_whole).is_ok()).unwrap();
         });
     }
 
@@ -154,10 +153,10 @@ impl Life {
         let holder = self.holder();
         run(
             holder,
-            "cp /var/lib/sfha-volumes/shop.img /root/copy.img; mount -o loop /root/copy.img /mnt || true",
+            "cp /var/lib/sfha-volumes/shop.img /root/copy.img; mount --mkdir -o loop /root/copy.img /root/copy || true",
         );
         self.answers();
-        run(holder, "umount /mnt || true; rm /root/copy.img; sfha failover server --yes");
+        run(holder, "umount /root/copy || true; rm /root/copy.img; sfha failover server --yes");
     }
 
     fn runs_out_of_memory(&self) {
