@@ -58,9 +58,10 @@ test-lab: ## most other tests on whole nodes, in 25 minutes
 test-slow: setup deb ## the slow tests on whole nodes: emulated guests, random faults, scenarios that seldom break
 	@$(WITH_RELEASE) ./assets/dev/test.sh slow
 
+# The setup runs a second time: to install Debian's QEMU, apt removes a qemu-utils that came from the backports.
 .PHONY: test-machines
 test-machines: setup deb ## a server's life on emulated machines with their own kernels
-	@$(SETUP) old
+	@$(SETUP) all old
 	@old=$$(./assets/dev/old-deb.sh $(lastword $(RELEASES))) && $(WITH_RELEASE) SFHA_OLD_DEB="$$old" ./assets/dev/test.sh machines
 
 .PHONY: test-all
