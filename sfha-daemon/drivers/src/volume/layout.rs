@@ -61,6 +61,7 @@ pub fn repair(top: &Path, device: &Device, futile: &mut Option<Allocation>) -> R
     eprintln!("repacking chunks of the volume: {before:?}");
     resize(top, before.size + HELD_BACK_BYTES)?;
     let repacked = output(Command::new("btrfs").args(["balance", "start", &filter]).arg(top), "");
-    *futile = allocation(top, device)?.filter(|it| !it.has_fewer_chunks_than(&before));
+    // Room that was freed during the repacking is a reason for another one.
+    *futile = allocation(top, device)?.filter(|it| !it.has_fewer_chunks_than(&before)).and(Some(before));
     repacked.map(drop)
 }

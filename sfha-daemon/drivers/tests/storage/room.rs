@@ -66,6 +66,29 @@ fn a_large_volume_without_room_for_metadata_still_stops_and_recovers() {
     fill_and_half_empty(true);
 }
 
+/// btrfs frees the room of deleted files bit by bit, so a repacking may begin too early to find a chunk.
+#[test]
+#[ignore = "needs root"]
+fn a_futile_repacking_is_repeated_if_more_room_was_freed_meanwhile() {
+    let [unit, _] = Unit::pair();
+    unit.add_disk("xfs", "9G");
+    unit.megabytes.set(1024);
+    unit.import("true");
+    unit.lead(1);
+    let too_early = format!(
+        r#"#!/bin/sh
+        [ $1 = balance ] && mkdir /run/tried || exec /usr/bin/true-btrfs "$@"
+        rm {TOP}/big*[3-6]; sync -f {TOP}"#
+    );
+    unit.host.sh(&format!(
+        "cp /usr/bin/btrfs /usr/bin/true-btrfs; echo '{too_early}' >/run/btrfs; install /run/btrfs /usr/bin
+         pkill -STOP -x sfhad; cd {TOP}; n=0; while fallocate -l 8M big$n; do n=$((n + 1)); done
+         rm big*[0-2]; sync -f .; pkill -CONT -x sfhad"
+    ));
+    wait_for(0, || unit.host.attempt("test $(grep -c repacking /run/log) -ge 2").0);
+    wait_for(1 << 30, || unit.position().volume.unwrap().size_bytes);
+}
+
 fn fill_and_half_empty(with_small_files: bool) {
     let [unit, _] = Unit::pair();
     unit.add_disk("xfs", "9G");
