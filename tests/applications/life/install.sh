@@ -10,7 +10,8 @@ ln -s busybox bin/sh
 { ldd /bin/busybox 2>/dev/null || true; } | grep -o '/[^ :]*\.so[^ ]*' | xargs -r cp --parents -t .
 cat >www/cgi-bin/write <<'END'
 #!/bin/sh
-echo "$QUERY_STRING" >>/data/writes && printf '\r\nwritten'
+read -r container </etc/hostname
+echo "$QUERY_STRING" >>/data/writes && printf '\r\nwritten by %s' "$container"
 END
 chmod +x www/cgi-bin/write
 # serve NAME SECONDS: the stop takes that long, and notes its signal.

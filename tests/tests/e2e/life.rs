@@ -120,6 +120,8 @@ impl Life {
         wait_until("the takeover", 2 * MAX_WAIT, is_done)
             .unwrap_or_else(|it| panic!("{it}\n{}", run(self.witness(), "sfha status")));
         self.answers();
+        // The old holder's return may lose nothing more.
+        self.failure.set(None);
     }
 
     /// The projects stop as at `sfha service stop`: with their signal, and in their order.

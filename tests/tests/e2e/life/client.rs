@@ -9,26 +9,28 @@ use std::time::{Duration, Instant};
 
 use sfha_daemon::lock::lock;
 use sfha_tests::cluster::MAX_WAIT;
-use sfha_tests::lab::{Lab, Node, stretched, wait_until};
+use sfha_tests::lab::{Lab, Node, stretched, wait_for};
 
 const INTERVAL: Duration = Duration::from_secs(1);
 const TIMEOUT: Duration = Duration::from_secs(1);
 
-/// A failure may lose the writes that were sent this long before it, or later.
+/// A failure may lose the writes that were sent to the old holder this long before it, or later.
 const LAG: Duration = Duration::from_secs(5);
 
 pub struct Client {
     project: &'static str,
-    /// The acknowledged numbers, with the times at which they were sent.
-    written: Arc<Mutex<BTreeMap<u64, Instant>>>,
+    /// The acknowledged numbers, with the times at which they were sent and the containers that have answered.
+    written: Arc<Mutex<BTreeMap<u64, (Instant, String)>>>,
 }
 
-fn write(address: SocketAddr, number: u64) -> io::Result<bool> {
+/// Returns the container that has acknowledged the number.
+fn write(address: SocketAddr, number: u64) -> io::Result<Option<String>> {
     let mut stream = TcpStream::connect_timeout(&address, stretched(TIMEOUT))?;
     stream.set_read_timeout(Some(stretched(TIMEOUT)))?;
     stream.write_all(format!("GET /cgi-bin/write?{number} HTTP/1.0\r\n\r\n").as_bytes())?;
     let mut answer = String::new();
-    stream.read_to_string(&mut answer).map(|_| answer.ends_with("written"))
+    stream.read_to_string(&mut answer)?;
+    Ok(answer.split_once("written by ").map(|(_, container)| container.to_owned()))
 }
 
 impl Client {
@@ -39,8 +41,8 @@ impl Client {
             for number in 0.. {
                 let Some(written) = written.upgrade() else { return };
                 let sent = Instant::now();
-                if write(address, number).unwrap_or(false) {
-                    lock(&written).insert(number, sent);
+                if let Ok(Some(container)) = write(address, number) {
+                    lock(&written).insert(number, (sent, container));
                 }
                 thread::sleep(stretched(INTERVAL));
             }
@@ -52,16 +54,17 @@ impl Client {
     /// Waits for an answer. The project on `holder` must then have all writes, except those that a `failure` may lose.
     pub fn check(&self, holder: &Node, failure: Option<Instant>) {
         let (now, project) = (Instant::now(), self.project);
-        let has_answered = || lock(&self.written).last_key_value().is_some_and(|(_, sent)| *sent > now);
-        wait_until(&format!("an answer of {project}"), MAX_WAIT, has_answered).unwrap();
+        let answer = || lock(&self.written).values().next_back().filter(|(sent, _)| *sent > now).cloned();
+        let (_, present) = wait_for(&format!("an answer of {project}"), MAX_WAIT, answer).unwrap();
         let mut lost = lock(&self.written).clone();
         let file = holder.read_file(&format!("/srv/{project}/data/writes")).unwrap();
         // A power cut can leave zeros in the file.
         let found =
             BTreeSet::from_iter(file.lines().flat_map(|it| it.trim_start_matches('\0').parse::<u64>()));
         lost.retain(|number, _| !found.contains(number));
-        let is_excused =
-            |sent: &Instant| failure.is_some_and(|it| *sent + stretched(LAG) > it && *sent < now);
+        let is_excused = |(sent, container): &(Instant, String)| {
+            *container != present && failure.is_some_and(|it| *sent + stretched(LAG) > it)
+        };
         assert!(lost.values().all(is_excused), "{project} has lost {:?}", lost.keys());
         lock(&self.written).retain(|number, _| !lost.contains_key(number));
     }
