@@ -236,7 +236,10 @@ impl Lab {
         let place = Place::new(name)?;
         ensure!(reap::owner(&place).is_some(), "there is no lab {name}: sfha-lab list shows those there are");
         let exists = |index: &usize| place.dir().join(format!("node{}", index + 1)).is_dir();
-        let nodes = (0..MAX_NODES).take_while(exists).map(|index| Node::new(&place, index)).collect();
+        let nodes = Vec::from_iter((0..MAX_NODES).take_while(exists).map(|index| Node::new(&place, index)));
+        if nodes.iter().any(|it| it.machine().is_some()) {
+            wait::stretch_waits(machine::slowness());
+        }
         Ok(Self { client: Client::of(&place), place, nodes, wires: Vec::new(), owned: false })
     }
 

@@ -22,8 +22,12 @@ const SERVICES: &str = "ca-certificates,corosync,nftables,iproute2,procps,busybo
 
 /// What an emulated machine has: a kernel, three managers of its network, and a server's programs.
 const MACHINE: &str = "linux-image-amd64,udev,kmod,e2fsprogs,openssh-server,ifupdown,network-manager,ca-certificates,\
-                       corosync,nftables,iproute2,procps,busybox,postgresql,docker.io,docker-compose,apparmor,\
+                       corosync,nftables,iproute2,procps,busybox,postgresql-15,docker.io,docker-compose,apparmor,\
                        btrfs-progs,wireguard-tools";
+
+/// Gives Debian 13 the PostgreSQL of Debian 12, which an upgraded server keeps. Both can then have one database.
+const OLD_SOURCE: &str =
+    r#"--setup-hook=cd "$1/etc/apt"; sed -n '1s/ trixie / bookworm /p' sources.list >sources.list.d/12.list"#;
 
 /// A release that the package is tried on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -46,7 +50,7 @@ impl Debian {
 /// Its root, made once by `mmdebstrap` from Debian's archive and kept in this folder.
 pub fn bare_debian(debian: Debian, kept: &Path) -> Result<PathBuf> {
     let (name, release) = debian.names();
-    make(name, release, INSTALLED, &download(), kept)
+    make(name, release, INSTALLED, &[&download()], kept)
 }
 
 /// The root of a Debian 13 with its databases, Docker and Podman.
@@ -55,7 +59,7 @@ pub fn debian_13_with_services(kept: &Path) -> Result<PathBuf> {
         "debian-13-services",
         Debian::Trixie.names().1,
         &format!("{INSTALLED},{SERVICES}"),
-        &download(),
+        &[&download()],
         kept,
     )
 }
@@ -64,9 +68,9 @@ pub fn debian_13_with_services(kept: &Path) -> Result<PathBuf> {
 pub fn machine_system(debian: Debian, kept: &Path) -> Result<PathBuf> {
     let (name, release) = debian.names();
     let own = if debian == Debian::Trixie { "docker-cli,dhcpcd-base" } else { "isc-dhcp-client" };
-    let hook = format!("sh -c {} machine.sh \"$1\"", quoted(include_str!("machine.sh")));
-    let root =
-        make(&format!("{name}-machine"), release, &format!("{INSTALLED},{MACHINE},{own}"), &hook, kept)?;
+    let hook = format!("--customize-hook=sh -c {} machine.sh \"$1\"", quoted(include_str!("machine.sh")));
+    let installed = format!("{INSTALLED},{MACHINE},{own}");
+    let root = make(&format!("{name}-machine"), release, &installed, &[OLD_SOURCE, &hook], kept)?;
     let (disk, new) = (root.with_extension("img"), root.with_extension("img.new"));
     if !disk.exists() {
         run(
@@ -80,19 +84,19 @@ pub fn machine_system(debian: Debian, kept: &Path) -> Result<PathBuf> {
 
 fn download() -> String {
     format!(
-        "export APT_CONFIG=$MMDEBSTRAP_APT_CONFIG; apt-get clean; apt-get install --yes --download-only \
-         -o APT::Install-Recommends=true {CACHED}"
+        "--customize-hook=export APT_CONFIG=$MMDEBSTRAP_APT_CONFIG; apt-get clean; \
+         apt-get install --yes --download-only -o APT::Install-Recommends=true {CACHED}"
     )
 }
 
-fn make(name: &str, release: &str, installed: &str, hook: &str, kept: &Path) -> Result<PathBuf> {
+fn make(name: &str, release: &str, installed: &str, hooks: &[&str], kept: &Path) -> Result<PathBuf> {
     let root = kept.join(name);
     fs::create_dir_all(kept).with_context(|| kept.display().to_string())?;
     // Several tests may need it at the same time.
     let lock = File::create(kept.join(format!("{name}.lock")))?;
     let _lock = Flock::lock(lock, FlockArg::LockExclusive).map_err(|(_, errno)| errno)?;
     // One that was made otherwise is made again.
-    let (list, packages) = (kept.join(format!("{name}.packages")), format!("{installed} {hook}\n"));
+    let (list, packages) = (kept.join(format!("{name}.packages")), format!("{installed} {hooks:?}\n"));
     if root.exists() && fs::read_to_string(&list).is_ok_and(|made| made == packages) {
         return Ok(root);
     }
@@ -104,7 +108,7 @@ fn make(name: &str, release: &str, installed: &str, hook: &str, kept: &Path) -> 
     let _ = fs::remove_file(root.with_extension("img"));
     let made = Command::new("mmdebstrap")
         .args(["--quiet", "--variant=minbase", "--skip=cleanup/apt", &format!("--include={installed}")])
-        .arg(format!("--customize-hook={hook}"))
+        .args(hooks)
         .arg(release)
         .arg(&new)
         .output()

@@ -9,10 +9,11 @@
 //! machines believe that they are fast, and the lab's waits are stretched to match.
 
 use std::fs::{self, File};
-use std::io::{Read as _, Write as _};
+use std::io::{self, Read as _, Write as _};
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::{Command, ExitStatus, Stdio};
+use std::thread::JoinHandle;
 use std::time::Duration;
 use std::{env, thread};
 
@@ -40,7 +41,7 @@ const BOOT_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// How many seconds of this machine make one second of an emulated one. `SFHA_SLOWNESS` sets it.
 pub fn slowness() -> u32 {
-    env::var("SFHA_SLOWNESS").ok().and_then(|it| it.parse().ok()).unwrap_or(4)
+    env::var("SFHA_SLOWNESS").ok().and_then(|it| it.parse().ok()).unwrap_or(6)
 }
 
 /// The files of a machine, in the folder of its node.
@@ -66,7 +67,7 @@ impl Machine {
 
     fn ssh(&self, group: &Cgroup) -> Command {
         let mut ssh = group.command("ssh");
-        ssh.args(["-F", "none", "-q", "-S", &self.path("control"), "-o", "BatchMode=yes"]);
+        ssh.args(["-F", "none", "-o", "LogLevel=ERROR", "-S", &self.path("control"), "-o", "BatchMode=yes"]);
         ssh
     }
 
@@ -112,14 +113,16 @@ impl Machine {
             &format!("{}:{}", self.daemon_socket(), sfha_proto::SOCKET_PATH),
         ]);
         ssh.args(["-o", &format!("ProxyCommand=socat - UNIX-CONNECT:{}", self.path("agent"))]);
-        spawn(ssh.args([
+        ssh.stderr(File::create(self.path("ssh.log"))?);
+        let ssh = spawn(ssh.args([
             "-o",
             "StrictHostKeyChecking=no",
             "-o",
             "UserKnownHostsFile=/dev/null",
             "root@machine",
         ]))?;
-        wait_until("its shell", BOOT_TIMEOUT, || self.dir.join("control").exists() || !node.is_running())?;
+        wait_until("its shell", BOOT_TIMEOUT, || self.dir.join("control").exists() || ssh.is_finished())?;
+        ensure!(!ssh.is_finished(), "ssh has ended: {}", fs::read_to_string(self.path("ssh.log"))?);
         group.child("exec").create()?;
         // It fails if a unit has failed, which is for the test to judge.
         node.exec_within(BOOT_TIMEOUT, &["systemctl", "is-system-running", "--wait"])?;
@@ -160,10 +163,9 @@ impl Machine {
 }
 
 /// Starts a program that ends with its control group.
-fn spawn(command: &mut Command) -> Result<()> {
+fn spawn(command: &mut Command) -> Result<JoinHandle<io::Result<ExitStatus>>> {
     let mut child = command.stdin(Stdio::null()).stdout(Stdio::null()).spawn()?;
-    thread::spawn(move || child.wait());
-    Ok(())
+    Ok(thread::spawn(move || child.wait()))
 }
 
 /// Quotes an argument for a shell.

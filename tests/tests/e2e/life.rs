@@ -4,8 +4,8 @@ use std::cell::Cell;
 use std::thread;
 use std::time::Instant;
 
-use sfha_tests::cluster::{Cluster, MAX_WAIT, VIP, install_in};
-use sfha_tests::database::{self, Writer};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, install_in};
+use sfha_tests::database::Writer;
 use sfha_tests::lab::{LabOptions, Node, PLAIN_FOLDER, wait_until};
 use sfha_tests::server::ADDRESS;
 
@@ -53,18 +53,16 @@ impl Life {
         cluster.join(1, &cluster.init(0).unwrap().token).unwrap();
         run(cluster.node(2), &format!("sfha join --witness {}", cluster.token(0).unwrap().token));
         run(cluster.node(0), "sfha protect --size 512M --yes");
+        Self::of(cluster)
+    }
+
+    /// Takes a cluster whose projects are protected.
+    fn of(cluster: Cluster) -> Self {
         let client = |(project, port)| {
             Client::start(cluster.lab(), project, format!("{ADDRESS}:{port}").parse().unwrap())
         };
         let clients = [("shop", 80), ("notes", 81)].map(client).into();
         Self { cluster, clients, database: None, failure: Cell::default() }
-    }
-
-    fn add_database(&mut self) {
-        at_once(self.servers(), |node| database::install(node, "--wal-segsize=1").unwrap());
-        database::admit_client(self.cluster.node(0)).unwrap();
-        database::replicate(&self.cluster, "").unwrap();
-        self.database = Some(Writer::start(self.cluster.lab(), &[VIP.parse().unwrap()]).unwrap());
     }
 
     fn servers(&self) -> &[Node] {
@@ -156,11 +154,25 @@ impl Life {
 
     /// Debian's rules begin with `flush ruleset`, which deletes Docker's.
     fn restarts_its_firewalls_and_moves(&self) {
-        let holder = self.holder();
         at_once(self.servers(), |node| drop(run(node, "systemctl restart nftables")));
-        run(holder, "sfha failover server --yes");
-        assert_ne!(self.holder().index(), holder.index());
-        run(self.witness(), "sfha status --wait 2m; sfha failover server --yes");
+        self.moves_with_one_restart_of_docker();
+    }
+
+    /// Docker then refuses the containers with ports, and that of `clock`. It starts the database of `shop`.
+    fn moves_to_a_docker_that_refuses(&self) {
+        let bridge = "br-$(docker network ls --quiet --filter name=clock)";
+        let script = format!("systemctl restart docker; iptables -F; iptables -X; ip link delete {bridge}");
+        run(self.other(self.holder()), &script);
+        self.moves_with_one_restart_of_docker();
+    }
+
+    fn moves_with_one_restart_of_docker(&self) {
+        let next = self.other(self.holder());
+        let restarts =
+            || run(next, "journalctl --boot --quiet --grep 'restarting Docker' || true").lines().count();
+        let before = restarts();
+        run(self.witness(), "sfha failover server --yes; sfha status --wait 2m");
+        assert_eq!((self.holder().index(), restarts()), (next.index(), before + 1));
         assert!(self.cluster.status(2).unwrap().services.iter().all(|it| it.failures == 0));
     }
 }
@@ -196,5 +208,6 @@ fn projects_stop_in_order_at_a_reboot_and_start_after_a_restart_of_the_firewall(
     life.holder().write_file("/etc/systemd/system/docker.service.d/slow.conf", slow).unwrap();
     life.step("a reboot of the holder", Life::reboots_its_holder);
     life.step("a restart of the firewalls", Life::restarts_its_firewalls_and_moves);
+    life.step("a Docker that refuses", Life::moves_to_a_docker_that_refuses);
     life.step("a paused holder", Life::has_its_holder_paused);
 }

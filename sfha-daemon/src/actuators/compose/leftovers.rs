@@ -5,7 +5,7 @@ use tokio::time::{Instant, sleep};
 use tracing::warn;
 
 use super::model::Model;
-use super::{KILL_INTERVAL, Project};
+use super::{KILL_INTERVAL, Project, cure};
 use crate::io::docker::{self, Container, Phase};
 
 /// A new container would not help against these errors of Docker.
@@ -67,7 +67,7 @@ impl Project {
     ) -> Result<()> {
         let up = [&["up", "--detach", "--no-deps"], options].concat();
         let Err(error) = model.run(parent, &[&up, services].concat()).await else { return Ok(()) };
-        let is_among = |texts: [&str; 2]| texts.iter().any(|it| error.to_string().contains(it));
+        let is_among = |texts: &[&str]| texts.iter().any(|it| error.to_string().contains(it));
         let now = self.containers(model).await?;
         let mut left = services.to_vec();
         left.retain(|name| {
@@ -78,9 +78,9 @@ impl Project {
             let newest = now.iter().find(|it| it.service() == *name);
             old.iter().any(|it| it.service() == *name && newest.is_none_or(|newest| newest.id == it.id))
         };
-        if is_among(NETWORK_ERRORS) && !left.is_empty() {
+        if is_among(&NETWORK_ERRORS) && !left.is_empty() {
             docker::remove_networks(model.name()).await?;
-        } else if is_among(PORT_ERRORS) || !left.iter().any(is_old) {
+        } else if is_among(&PORT_ERRORS) || is_among(&cure::STALE) || !left.iter().any(is_old) {
             return Err(error);
         }
         warn!(services = ?left, "replacing the containers of an earlier run");

@@ -19,12 +19,13 @@ use tracing::warn;
 use self::launch::Slot;
 use super::absence::Places;
 use super::adoption::{self, Book};
+use super::cure::Start;
 use super::model::Model;
 use super::namesakes::Namesakes;
 use super::notes::{Note, Report, Settings};
 use super::surroundings::Surroundings;
 use super::watched::Watched;
-use super::{KILL_INTERVAL, Project, Version, data, firewall, plan, reason, unreplicated, version};
+use super::{KILL_INTERVAL, Project, Version, data, plan, reason, unreplicated, version};
 use crate::io::cgroups;
 use crate::io::docker::{self, Container, Info};
 
@@ -124,10 +125,10 @@ impl Project {
 
     async fn run(&self) -> Result<()> {
         let (begun, settings) = (Instant::now(), self.noted::<Settings>(Note::Settings));
+        let patience = settings.as_ref().map_or(Duration::ZERO, |it| it.start_timeout / 2);
+        let start = Start::begin(begun + patience).await?;
         let info = async {
-            if let Err(error) = firewall::restore_rules().await {
-                warn!(%error, "cannot make sure that Docker has its firewall rules");
-            }
+            start.restore_rules().await;
             docker::info().await
         };
         let (model, info) = tokio::join!(self.approved_model(), info);
@@ -161,7 +162,7 @@ impl Project {
             settings,
             options,
             begun,
-            is_ready: false,
+            start: Some(start),
             asked: self.asked(),
             served: BTreeSet::new(),
             old,
@@ -203,7 +204,8 @@ struct Run<'a> {
     /// For the first call of Compose.
     options: &'static [&'static str],
     begun: Instant,
-    is_ready: bool,
+    /// Until the unit is ready.
+    start: Option<Start>,
     /// When an operator has asked for this start, as a Unix time in milliseconds.
     asked: Option<i64>,
     /// The services that have run before with their present image.
@@ -224,6 +226,10 @@ struct Run<'a> {
 }
 
 impl Run<'_> {
+    fn is_ready(&self) -> bool {
+        self.start.is_none()
+    }
+
     /// Only returns with an error.
     async fn serve(&mut self, mut changes: watch::Receiver<()>) -> Result<()> {
         let mut has_changed = false;

@@ -5,7 +5,7 @@ use std::io::{self, Read as _, Write as _};
 use std::net::{SocketAddr, TcpStream};
 use std::sync::{Arc, Mutex};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use sfha_daemon::lock::lock;
 use sfha_tests::cluster::MAX_WAIT;
@@ -38,7 +38,8 @@ impl Client {
         let client = Self { project, written: Arc::default() };
         let written = Arc::downgrade(&client.written);
         let work = move || {
-            for number in 0.. {
+            // An earlier client may have written to this project.
+            for number in UNIX_EPOCH.elapsed().unwrap().as_secs().. {
                 let Some(written) = written.upgrade() else { return };
                 let sent = Instant::now();
                 if let Ok(Some(container)) = write(address, number) {

@@ -2,44 +2,57 @@
 
 use std::path::Path;
 use std::time::Instant;
+use std::{env, thread};
 
-use sfha_tests::cluster::{Cluster, MAX_WAIT, package};
-use sfha_tests::lab::{Debian, Lab, LabOptions, Node, machine_system, wait_until};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, VIP, package};
+use sfha_tests::database::{self, Writer};
+use sfha_tests::lab::Debian::{Bookworm, Trixie};
+use sfha_tests::lab::{Lab, LabOptions, Node, machine_system, wait_until};
 
 use super::{Life, at_once, run, shut_down};
 
-/// The managers of a machine's network. Each gets its address by DHCP.
-#[derive(Clone, Copy)]
-enum Network {
-    Ifupdown,
-    Networkd,
-    Manager,
-}
+/// A machine begins with ifupdown. These give it another manager of its network, and each uses DHCP.
+const NETWORKD: &str =
+    "systemctl disable networking; systemctl enable systemd-networkd systemd-networkd-wait-online";
+const NETWORK_MANAGER: &str = "systemctl disable --now networking; sed -i /eth0/d /etc/network/interfaces
+                               systemctl enable --now NetworkManager NetworkManager-wait-online";
 
-impl Network {
-    fn enable(self) -> &'static str {
-        match self {
-            Self::Ifupdown => "true",
-            Self::Networkd => {
-                "systemctl disable --now networking; systemctl enable --now systemd-networkd systemd-networkd-wait-online"
-            }
-            Self::Manager => {
-                "systemctl disable --now networking; sed -i /eth0/d /etc/network/interfaces
-                 systemctl enable --now NetworkManager NetworkManager-wait-online"
-            }
-        }
-    }
+type Step = (&'static str, fn(&Life));
 
-    fn restart(self) -> &'static str {
-        match self {
-            Self::Ifupdown => "systemctl restart networking",
-            Self::Networkd => {
-                "networkctl renew eth0; networkctl reload; networkctl reconfigure eth0; systemctl restart systemd-networkd"
-            }
-            Self::Manager => "nmcli device reapply eth0; systemctl restart NetworkManager",
-        }
-    }
-}
+/// The first holder has Linux 6.1, Docker 20.10 and ifupdown. It returns from its reboot with systemd-networkd.
+/// The other server has Linux 6.12, Docker 26 and NetworkManager.
+const STEPS: [Step; 20] = [
+    ("an upgrade of sfha", Life::is_upgraded_node_by_node),
+    ("ifupdown", |life| life.restarts_the_network_of(0, "systemctl restart networking")),
+    ("fstrim", Life::is_trimmed),
+    ("a second image on Linux 6.1", |life| _ = life.mounts_a_second_image_on(0)),
+    ("a reboot of the holder", |life| {
+        run(life.holder(), NETWORKD);
+        life.reboots_its_holder();
+    }),
+    ("NetworkManager", |life| {
+        life.restarts_the_network_of(1, "nmcli device reapply eth0; systemctl restart NetworkManager");
+    }),
+    ("a second image on Linux 6.12", |life| assert!(life.mounts_a_second_image_on(1))),
+    ("an upgrade of systemd", |life| drop(run(life.holder(), "dpkg --install /root/systemd/*.deb"))),
+    ("a power cut", Life::loses_the_power_of_its_holder),
+    ("systemd-networkd", |life| {
+        let script = "networkctl renew eth0; networkctl reload; networkctl reconfigure eth0";
+        life.restarts_the_network_of(0, &format!("{script}; systemctl restart systemd-networkd"));
+    }),
+    ("a restart of Docker", |life| {
+        at_once(life.servers(), |node| drop(run(node, "systemctl restart docker")))
+    }),
+    ("a restart of the firewalls", Life::restarts_its_firewalls_and_moves),
+    ("a mesh VIP and new keys", Life::gets_a_mesh_vip_and_new_keys),
+    ("a paused holder", Life::has_its_holder_paused),
+    ("no memory", Life::runs_out_of_memory),
+    ("a fourth node", Life::gains_and_loses_a_node),
+    ("a reboot of the standby", Life::reboots_its_standby),
+    ("a reboot of all", Life::reboots_as_a_whole),
+    ("a shutdown of all", Life::shuts_down_and_has_its_last_holder_return_last),
+    ("the watchdog", Life::is_reset_by_its_watchdog),
+];
 
 /// As the README says.
 fn install(node: &Node, package: &Path) {
@@ -47,30 +60,54 @@ fn install(node: &Node, package: &Path) {
     run(node, "DEBIAN_FRONTEND=noninteractive apt-get install --yes /root/sfha.deb");
 }
 
-/// Boots the first three machines, and installs that package.
-fn machines(label: &str, all: &[(Debian, Network)], package: &Path) -> Cluster {
-    let system =
-        |(debian, _): &(Debian, _)| machine_system(*debian, env!("CARGO_TARGET_TMPDIR").as_ref()).unwrap();
-    let options = LabOptions::unique(label).of_machines(all.iter().map(system).collect());
-    let cluster = Cluster::on(Lab::up(&options.switched_off()).unwrap());
+/// Two servers and a witness with the previous release, which protects their projects and a PostgreSQL.
+fn protected_machines() -> Life {
+    let system = |debian| machine_system(debian, env!("CARGO_TARGET_TMPDIR").as_ref()).unwrap();
+    let options =
+        LabOptions::unique("life").of_machines([Bookworm, Trixie, Trixie, Trixie].map(system).into());
+    let (cluster, begun) = (Cluster::on(Lab::up(&options.switched_off()).unwrap()), Instant::now());
     at_once(&cluster.lab().nodes()[..3], |node| {
-        println!("{} has booted in {:?}", node.name(), node.boot().unwrap());
-        run(node, all[node.index()].1.enable());
-        install(node, package);
+        node.boot().unwrap();
+        install(node, &crate::upgrade::previous());
+        if node.index() == 1 {
+            run(node, NETWORK_MANAGER);
+        }
         if node.index() < 2 {
             run(node, "systemctl enable --now docker");
+            database::install(node, "--wal-segsize=1").unwrap();
         }
     });
-    cluster
+    println!("== the machines run, after {} s", begun.elapsed().as_secs());
+    let life = Life::begin(cluster);
+    database::admit_client(life.cluster.node(0)).unwrap();
+    database::replicate(&life.cluster, "").unwrap();
+    println!("== they are protected, after {} s", begun.elapsed().as_secs());
+    life
+}
+
+/// With `SFHA_KEEP`, the machines outlive a failed step.
+impl Drop for Life {
+    fn drop(&mut self) {
+        if thread::panicking() && env::var_os("SFHA_KEEP").is_some() {
+            (self.clients, self.database) = Default::default();
+            println!("the lab {} stays until this test is killed", self.cluster.lab().name());
+            loop {
+                thread::park();
+            }
+        }
+    }
 }
 
 impl Life {
-    fn reboots_the_others(&self) {
-        for node in [self.other(self.holder()), self.witness()] {
-            shut_down(node);
-            node.boot().unwrap();
-            run(node, "sfha status --wait 3m");
-        }
+    fn restarts_the_network_of(&self, holder: usize, script: &str) {
+        assert_eq!(self.holder().index(), holder);
+        run(self.holder(), script);
+    }
+
+    fn reboots_its_standby(&self) {
+        let standby = self.other(self.holder());
+        shut_down(standby);
+        standby.boot().unwrap();
     }
 
     fn reboots_as_a_whole(&self) {
@@ -88,14 +125,6 @@ impl Life {
         at_once(&others, |node| _ = node.boot().unwrap());
         self.cluster.wait_in_step(&[others[0].index(), 2], MAX_WAIT).unwrap();
         holder.boot().unwrap();
-    }
-
-    fn restarts_docker(&self) {
-        at_once(self.servers(), |node| drop(run(node, "systemctl restart docker")));
-    }
-
-    fn upgrades_systemd(&self) {
-        run(self.holder(), "dpkg --install /root/systemd/*.deb");
     }
 
     /// As the page on versions says.
@@ -141,22 +170,30 @@ impl Life {
     /// `fstrim` gives the unused room of a volume away, and sfha reserves it again.
     fn is_trimmed(&self) {
         at_once(self.servers(), |node| {
-            run(node, "fstrim --all");
+            run(node, "fstrim --all --verbose | grep '([1-9][0-9]* bytes) trimmed on /dev/loop'");
             let is_whole =
                 "set -- $(stat -c '%b %s' /var/lib/sfha-volumes/shop.img); test $(($1 * 512)) -ge $2";
             wait_until("the room of the volume", 2 * MAX_WAIT, || node.sh(is_whole).is_ok()).unwrap();
         });
     }
 
-    /// The copy has the identity of the volume. A kernel may refuse to mount it.
-    fn has_a_second_image_attached(&self) {
-        let holder = self.holder();
-        run(
-            holder,
-            "cp /var/lib/sfha-volumes/shop.img /root/copy.img; mount --mkdir -o loop /root/copy.img /root/copy || true",
-        );
+    /// The copy has the identity of the volume. Returns whether the kernel has mounted it, which an old one may refuse.
+    fn mounts_a_second_image_on(&self, holder: usize) -> bool {
+        let (holder, volume) = (self.cluster.node(holder), "/var/lib/sfha-volumes/shop");
+        assert_eq!(self.holder().index(), holder.index());
+        let copy =
+            run(holder, &format!("cp {volume}.img /root/copy.img; losetup --find --show /root/copy.img"));
+        let copy = copy.trim();
+        let is_mounted = holder.sh(&format!("udevadm settle; mount --mkdir {copy} /root/copy")).is_ok();
+        println!("   mounted: {is_mounted}");
         self.answers();
-        run(holder, "umount /root/copy || true; rm /root/copy.img; sfha failover server --yes");
+        let image = format!("losetup --noheadings --output BACK-FILE $(findmnt -fnvo SOURCE {volume})");
+        assert_eq!(run(holder, &image).trim(), format!("{volume}.img"));
+        if is_mounted {
+            run(holder, "umount /root/copy");
+        }
+        run(holder, &format!("losetup --detach {copy}; rm /root/copy.img"));
+        is_mounted
     }
 
     fn runs_out_of_memory(&self) {
@@ -202,53 +239,17 @@ impl Life {
     }
 }
 
+/// `SFHA_RESUME=LAB:STEP` goes on with that step, in a lab that `SFHA_KEEP` has kept.
 #[test]
 #[ignore = "needs the lab"]
-fn a_server_lives_through_boots_failures_and_its_purge() {
-    use Debian::{Bookworm, Trixie};
-    let all = [(Trixie, Network::Networkd), (Trixie, Network::Manager), (Bookworm, Network::Ifupdown)];
-    let mut life = Life::begin(machines("life", &all, &package().unwrap()));
-    life.add_database();
-    life.step("it is protected", |_| {});
-    let restart_networks = |life: &Life| {
-        for node in life.members() {
-            run(node, all[node.index()].1.restart());
-            run(node, "sfha status --wait 2m");
-        }
+fn a_server_lives_from_its_upgrade_to_its_purge() {
+    let resumed = env::var("SFHA_RESUME").unwrap_or_default();
+    let (mut life, first) = match resumed.split_once(':') {
+        Some((lab, step)) => (Life::of(Cluster::on(Lab::attach(lab).unwrap())), step),
+        None => (protected_machines(), STEPS[0].0),
     };
-    life.step("restarts of the networks", restart_networks);
-    life.step("a reboot of the holder", Life::reboots_its_holder);
-    life.step("restarts of the networks, with the other holder", restart_networks);
-    life.step("a restart of Docker", Life::restarts_docker);
-    life.step("a restart of the firewalls", Life::restarts_its_firewalls_and_moves);
-    life.step("an upgrade of systemd", Life::upgrades_systemd);
-    life.step("a power cut", Life::loses_the_power_of_its_holder);
-    life.step("a paused holder", Life::has_its_holder_paused);
-    life.step("reboots of the other nodes", Life::reboots_the_others);
-    life.step("a reboot of all", Life::reboots_as_a_whole);
-    life.step("a shutdown of all", Life::shuts_down_and_has_its_last_holder_return_last);
+    database::sql(life.holder_of("db").unwrap(), "truncate writes").unwrap();
+    life.database = Some(Writer::start(life.cluster.lab(), &[VIP.parse().unwrap()]).unwrap());
+    STEPS.iter().skip_while(|(name, _)| *name != first).for_each(|(name, play)| life.step(name, play));
     life.is_purged_and_rebooted();
-}
-
-/// The servers have Linux 6.1 with Docker 20.10, and Linux 6.12 with Docker 26.
-#[test]
-#[ignore = "needs the lab"]
-fn a_mixed_cluster_is_upgraded_and_has_its_kernels_tried() {
-    let all =
-        [Debian::Bookworm, Debian::Trixie, Debian::Trixie, Debian::Trixie].map(|it| (it, Network::Ifupdown));
-    let life = Life::begin(machines("mixed", &all, &crate::upgrade::previous()));
-    life.step("an upgrade of sfha", Life::is_upgraded_node_by_node);
-    life.step("a mesh VIP and new keys", Life::gets_a_mesh_vip_and_new_keys);
-    life.step("a restart of ifupdown", |life| {
-        life.servers().iter().for_each(|node| drop(run(node, Network::Ifupdown.restart())));
-    });
-    life.step("fstrim", Life::is_trimmed);
-    for _ in life.servers() {
-        life.step("a second image", Life::has_a_second_image_attached);
-    }
-    life.step("a reboot of the holder", Life::reboots_its_holder);
-    life.step("a power cut", Life::loses_the_power_of_its_holder);
-    life.step("no memory", Life::runs_out_of_memory);
-    life.step("a fourth node", Life::gains_and_loses_a_node);
-    life.step("the watchdog", Life::is_reset_by_its_watchdog);
 }

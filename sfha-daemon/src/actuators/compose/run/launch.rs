@@ -11,9 +11,11 @@ use tokio::time::Instant;
 use tracing::{info, warn};
 
 use super::super::absence::Places;
+use super::super::cure::{self, Trouble};
 use super::super::model::Model;
 use super::super::record::{Choice, Offer, Ran};
 use super::super::standing::{self, Dependency, Standing};
+use super::super::supervision::Observation;
 use super::super::{local_image, plan, reason};
 use super::Run;
 use crate::io::docker::images::{self, Image};
@@ -137,6 +139,18 @@ impl Run<'_> {
         Slot::Waiting(Standing::Broken(ContainerProblem::NotStarted, reason), retry)
     }
 
+    /// Restarts Docker if that may end its refusal to start a service with the project. The service then stays due.
+    async fn has_cured(&mut self, service: &str, error: &anyhow::Error) -> bool {
+        let (Some(start), model) = (&self.start, &self.prepared.model) else { return false };
+        let (refusal, trouble) = (format!("{error:#}"), Trouble::Refusal { project: model.name(), service });
+        let has_restarted = cure::blames_docker(&refusal).await
+            && start.cure(trouble, &reason::without_secrets(&refusal, model)).await;
+        for watched in self.watched.iter_mut().filter(|it| has_restarted && it.has_ended()) {
+            watched.observe(Observation::EndedWithDocker);
+        }
+        has_restarted
+    }
+
     /// Returns the services that have not started, and may not be to blame.
     async fn up<'a>(&mut self, services: &[&'a str]) -> Result<Vec<&'a str>> {
         let before = self.containers().await?;
@@ -147,6 +161,12 @@ impl Run<'_> {
             self.project.up(&model, &self.parent, options, services, &self.old).await
         }
         .await;
+        if let ([service], Err(error)) = (services, &outcome)
+            && self.has_cured(service, error).await
+        {
+            self.follow(self.containers().await?).await?;
+            return self.restart_due().await.map(|()| Vec::new());
+        }
         let (all, mut untried) = (self.containers().await?, Vec::new());
         let is_idle = |new: &Container| {
             let is_unchanged =
@@ -166,6 +186,7 @@ impl Run<'_> {
                 Ok(()) => Slot::Launched,
             };
             if matches!(slot, Slot::Launched) {
+                Trouble::Refusal { project: model.name(), service }.is_over();
                 let misses_data = self.owner.without_data.remove(*service);
                 for container in own.into_iter().filter(|it| !is_idle(it)) {
                     self.watch(container.clone()).await.misses_data = misses_data;

@@ -22,7 +22,7 @@ impl Run<'_> {
         if is_docker_stopped() {
             self.owner.notice_docker_stop();
         }
-        let is_meant = self.is_ready && self.owner.has_stopped_docker_within(self.settings.start_timeout);
+        let is_meant = self.is_ready() && self.owner.has_stopped_docker_within(self.settings.start_timeout);
         match outcome {
             Err(error) if is_meant && error.downcast_ref() == Some(&ProjectFailure::NoDocker) => Ok(()),
             outcome => outcome,
@@ -41,7 +41,7 @@ impl Run<'_> {
     /// In maintenance, and while Docker is stopped, it only watches.
     async fn look_once(&mut self, has_changed: bool) -> Result<()> {
         let awaits_docker = self.notice_ends_with_docker();
-        let may_act = !(self.is_ready && (self.project.is_maintained() || is_docker_stopped()));
+        let may_act = !(self.is_ready() && (self.project.is_maintained() || is_docker_stopped()));
         let has_ended = self.watched.iter().any(Watched::has_ended);
         let mut has_answer = false;
         if has_changed || has_ended || awaits_docker {
@@ -66,14 +66,14 @@ impl Run<'_> {
         self.record_stops().await;
         self.report();
         let is_starting = self.slots.keys().any(|it| self.standing(it) == Standing::Pending);
-        if self.is_ready || !is_starting || self.is_late() {
+        if self.is_ready() || !is_starting || self.is_late() {
             self.publish().await;
-            if !std::mem::replace(&mut self.is_ready, true) {
+            if self.start.take().is_some() {
                 self.project.forget(Note::Asked);
                 sd_notify::notify(&[NotifyState::Ready])?;
             }
         }
-        if self.is_ready && may_act {
+        if self.is_ready() && may_act {
             self.tend_dormant().await?;
         }
         Ok(())
@@ -183,7 +183,7 @@ impl Run<'_> {
         }
     }
 
-    async fn restart_due(&mut self) -> Result<()> {
+    pub(super) async fn restart_due(&mut self) -> Result<()> {
         let is_early = self.is_early();
         for index in 0..self.watched.len() {
             let Watched { container, misses_data, .. } = &self.watched[index];
