@@ -11,7 +11,7 @@ use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::Instant;
 use tracing::warn;
 
-use crate::actuators::services::{self, Kept};
+use crate::actuators::services::{self, KILL_DEADLINE, Kept};
 use crate::background::config_sync::ConfigSync;
 use crate::engine::event_loop::CoreHandle;
 use crate::engine::history::History;
@@ -132,8 +132,11 @@ impl Runtime {
             }
             ShutdownReason::Removed => REMOVAL_DEADLINE,
         };
-        // Services that depend on each other stop one after the other.
-        let deadline = Instant::now() + deadline + self.kept.stop_time();
+        // Services that depend on each other stop one after the other, also those of other nodes that are stopping.
+        let state = self.core.watch_state().borrow().clone();
+        let each =
+            state.services.values().map(|it| Duration::from_millis(it.stop_timeout_ms) + KILL_DEADLINE);
+        let deadline = Instant::now() + deadline + self.kept.stop_time() + each.sum();
         while !self.has_ended() && Instant::now() < deadline {
             tokio::time::sleep(Duration::from_millis(2)).await;
         }

@@ -1,8 +1,8 @@
 //! The life of a protected server, while clients write to it. The steps run on containers and on emulated machines.
 
 use std::cell::Cell;
-use std::thread;
 use std::time::Instant;
+use std::{env, thread};
 
 use sfha_tests::cluster::{Cluster, MAX_WAIT, install_in};
 use sfha_tests::database::Writer;
@@ -122,15 +122,26 @@ impl Life {
         self.failure.set(None);
     }
 
-    /// The projects stop as at `sfha service stop`: with their signal, and in their order.
     fn reboots_its_holder(&self) {
         let holder = self.holder();
         run(holder, "rm -f /srv/*/data/stops");
         shut_down(holder);
         self.is_taken_over_from(holder);
-        let stops = run(self.other(holder), "cd /srv; cat shop/data/stops notes/data/stops clock/data/stops");
-        assert_eq!(stops, "app INT\ndb INT\nnotes INT\nclock INT\n");
+        has_stopped_in_order(self.other(holder));
         holder.boot().unwrap();
+    }
+
+    /// As on the signal of a UPS. The holder returns last, so the other server needs its last writes.
+    fn shuts_down_as_a_whole(&self) {
+        let holder = self.holder();
+        let others = [self.other(holder).clone(), self.witness().clone()];
+        run(holder, "rm -f /srv/*/data/stops");
+        at_once(self.members(), shut_down);
+        at_once(&others, |node| _ = node.boot().unwrap());
+        self.cluster.wait_in_step(&[others[0].index(), 2], MAX_WAIT).unwrap();
+        holder.boot().unwrap();
+        run(self.witness(), "sfha status --wait 4m");
+        has_stopped_in_order(self.holder());
     }
 
     fn loses_the_power_of_its_holder(&self) {
@@ -177,10 +188,30 @@ impl Life {
     }
 }
 
+/// With `SFHA_KEEP`, the lab outlives a failed step.
+impl Drop for Life {
+    fn drop(&mut self) {
+        if thread::panicking() && env::var_os("SFHA_KEEP").is_some() {
+            (self.clients, self.database) = Default::default();
+            println!("the lab {} stays until this test is killed", self.cluster.lab().name());
+            loop {
+                thread::park();
+            }
+        }
+    }
+}
+
 fn shut_down(node: &Node) {
     node.shutdown().unwrap();
     let console = node.console();
     assert!(!COMPLAINTS.iter().any(|it| console.contains(it)), "{}:\n{console}", node.name());
+}
+
+/// The projects have stopped as at `sfha service stop`: with their signal, and in their order.
+fn has_stopped_in_order(holder: &Node) {
+    let stops =
+        run(holder, "cd /srv; head -qn 2 shop/data/stops; head -qn 1 notes/data/stops clock/data/stops");
+    assert_eq!(stops, "app INT\ndb INT\nnotes INT\nclock INT\n");
 }
 
 /// No unit has failed, and nothing has gone wrong at a boot or a shutdown.
@@ -209,5 +240,6 @@ fn projects_stop_in_order_at_a_reboot_and_start_after_a_restart_of_the_firewall(
     life.step("a reboot of the holder", Life::reboots_its_holder);
     life.step("a restart of the firewalls", Life::restarts_its_firewalls_and_moves);
     life.step("a Docker that refuses", Life::moves_to_a_docker_that_refuses);
+    life.step("a shutdown of all", Life::shuts_down_as_a_whole);
     life.step("a paused holder", Life::has_its_holder_paused);
 }

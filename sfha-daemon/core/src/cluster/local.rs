@@ -10,6 +10,7 @@ pub(super) mod handover;
 pub(super) mod holding;
 pub(super) mod impairments;
 pub(super) mod leases;
+pub(super) mod lingering;
 pub(super) mod order;
 pub(super) mod replication;
 pub(super) mod roles;

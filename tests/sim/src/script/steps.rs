@@ -155,9 +155,14 @@ impl Run {
     /// Its daemon stops in order, and stays down. Waits for its end.
     #[track_caller]
     pub fn stop_daemon(&mut self, node: NodeId) {
+        self.ask_to_stop(node);
+        self.until(|run| run.world.daemon(node).is_none());
+    }
+
+    /// As [`stop_daemon`](Self::stop_daemon), without waiting.
+    pub fn ask_to_stop(&mut self, node: NodeId) {
         self.delay(Delay::Daemon(node));
         self.world.shut_down(node);
-        self.until(|run| run.world.daemon(node).is_none());
     }
 
     /// Its daemon starts.

@@ -1,5 +1,6 @@
 //! Nodes that stop, step out or step down.
 
+use sfha_core::NodeId;
 use sfha_core::config::resources::Constraint;
 use sfha_core::timing::Profile;
 
@@ -20,6 +21,40 @@ fn a_stopping_daemon_does_not_wait_for_what_maintenance_keeps_on_another_node() 
             s.stop_daemon(node);
         });
     }
+}
+
+fn runs(s: &Run, node: NodeId) -> bool {
+    s.core(node, |_| true)
+}
+
+#[test]
+fn nodes_that_shut_down_together_keep_their_quorum_until_the_service_has_stopped() {
+    for skew in [ms(0), secs(2)] {
+        Script::nodes(3)
+            .app_on(1)
+            .with(|app| app.stop_timeout_ms = 8000)
+            .slow_stops()
+            .guarded()
+            .leased()
+            .run(|s| {
+                s.ask_to_stop(2);
+                s.ask_to_stop(3);
+                s.wait(skew);
+                s.ask_to_stop(1);
+                s.throughout(secs(7), |s| runs(s, 2) || runs(s, 3));
+                s.within(secs(3), |s| !(1..=3).any(|node| runs(s, node)));
+            });
+    }
+}
+
+#[test]
+fn a_daemon_whose_vote_is_needed_soon_stops_although_the_holder_goes_on() {
+    Script::nodes(3).app_on(1).run(|s| {
+        s.ask_to_stop(2);
+        s.within(secs(1), |s| !runs(s, 2));
+        s.ask_to_stop(3);
+        s.within(secs(6), |s| !runs(s, 3));
+    });
 }
 
 #[test]

@@ -5,6 +5,7 @@ use sfha_core::config::replicas::Driver;
 use sfha_core::state::in_sync::CopyCommand;
 use sfha_proto::readiness::Obstacle;
 use sfha_proto::replication::{CopyState, CopyTask};
+use sfha_proto::status::ClusterStatus;
 use sfha_sim::Commit::{Asynchronous, Synchronous, Volatile};
 use sfha_sim::Mishap;
 
@@ -214,6 +215,27 @@ fn neither_standby_nor_a_shutdown_loses_an_asynchronous_write() {
             assert!(s.waits_for(3, WaitCause::CopyAhead));
         });
     }
+}
+
+/// Otherwise it would be promoted if it returned before the primary.
+#[test]
+fn an_asynchronous_copy_that_shuts_down_leaves_the_record_first() {
+    let script = Script::nodes(3).db_on(1, Asynchronous).seeds(8);
+    two_copies(script).run(|s| {
+        s.ask_to_stop(2);
+        s.until(|s| s.core(2, |core| !core.state().is_in_sync("db", 2)) || !s.core(2, |_| true));
+        assert!(s.core(2, |core| !core.state().is_in_sync("db", 2)));
+    });
+}
+
+#[test]
+fn a_copy_that_shuts_down_with_its_primary_runs_until_that_has_stopped() {
+    let script = Script::nodes(3).db_on(1, Asynchronous).with(|db| db.stop_timeout_ms = 8000).slow_stops();
+    two_copies(script).run(|s| {
+        (1..=3).for_each(|node| s.ask_to_stop(node));
+        let is_running = |status: ClusterStatus| status.services[0].copies[1].state != CopyState::Stopped;
+        s.throughout(secs(7), |s| s.shows(2, is_running));
+    });
 }
 
 /// The move fails for lack of the last writes. Node 1 has started its copy, and is not promoted again yet.

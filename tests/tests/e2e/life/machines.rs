@@ -1,8 +1,8 @@
 //! `make test-machines`: the steps that need a machine's own kernel, boot or network manager.
 
+use std::env;
 use std::path::Path;
 use std::time::Instant;
-use std::{env, thread};
 
 use sfha_tests::cluster::{Cluster, MAX_WAIT, VIP, package};
 use sfha_tests::database::{self, Writer};
@@ -49,8 +49,8 @@ const STEPS: [Step; 20] = [
     ("no memory", Life::runs_out_of_memory),
     ("a fourth node", Life::gains_and_loses_a_node),
     ("a reboot of the standby", Life::reboots_its_standby),
-    ("a reboot of all", Life::reboots_as_a_whole),
-    ("a shutdown of all", Life::shuts_down_and_has_its_last_holder_return_last),
+    ("a shutdown of all at once", Life::shuts_down_as_a_whole),
+    ("a shutdown of one after the other", Life::shuts_down_and_has_its_last_holder_return_last),
     ("the watchdog", Life::is_reset_by_its_watchdog),
 ];
 
@@ -85,19 +85,6 @@ fn protected_machines() -> Life {
     life
 }
 
-/// With `SFHA_KEEP`, the machines outlive a failed step.
-impl Drop for Life {
-    fn drop(&mut self) {
-        if thread::panicking() && env::var_os("SFHA_KEEP").is_some() {
-            (self.clients, self.database) = Default::default();
-            println!("the lab {} stays until this test is killed", self.cluster.lab().name());
-            loop {
-                thread::park();
-            }
-        }
-    }
-}
-
 impl Life {
     fn restarts_the_network_of(&self, holder: usize, script: &str) {
         assert_eq!(self.holder().index(), holder);
@@ -108,11 +95,6 @@ impl Life {
         let standby = self.other(self.holder());
         shut_down(standby);
         standby.boot().unwrap();
-    }
-
-    fn reboots_as_a_whole(&self) {
-        at_once(self.members(), shut_down);
-        at_once(self.members(), |node| _ = node.boot().unwrap());
     }
 
     /// Only the last holder has the last writes.
@@ -158,7 +140,12 @@ impl Life {
         fourth.boot().unwrap();
         install(fourth, &package().unwrap());
         let token = self.cluster.token(0).unwrap().token;
-        run(fourth, &format!("sfha join --witness {token}; sfha mesh set-endpoint nowhere.invalid"));
+        run(
+            fourth,
+            &format!("sfha join --witness {token}; echo {} fourth.invalid >>/etc/hosts", fourth.ip()),
+        );
+        run(fourth, "sfha mesh set-endpoint fourth.invalid");
+        self.cluster.wait_in_step(&[0, 1, 3], MAX_WAIT).unwrap();
         self.failure.set(Some(Instant::now()));
         fourth.cut().unwrap();
         self.witness().boot().unwrap();
@@ -201,20 +188,21 @@ impl Life {
         run(self.holder(), "! systemd-run --wait --collect tail /dev/zero");
     }
 
+    /// The timeout is shorter than the status advises, so fencing is only on meanwhile.
     fn is_reset_by_its_watchdog(&self) {
         let holder = self.holder();
         let settings = "stonith: {enabled: true, provider: watchdog, watchdog: {timeout: 20s}}";
-        run(holder, &format!("echo '{settings}' >>/etc/sfha/config.yml; sfha reload; sfha status --wait 2m"));
+        run(self.witness(), &format!("echo '{settings}' >>/etc/sfha/config.yml; sfha reload"));
         // Otherwise systemd would replace the daemon in time.
         holder.write_file("/run/systemd/system/sfha.service.d/hang.conf", "[Service]\nRestart=no\n").unwrap();
-        run(
-            holder,
-            "systemctl daemon-reload; until grep -qx active /sys/class/watchdog/watchdog0/state; do sleep 1; done",
-        );
+        run(holder, "until grep -qx active /sys/class/watchdog/watchdog0/state; do sleep 1; done");
+        run(holder, "systemctl daemon-reload");
+        self.cluster.wait_in_step(&[0, 1, 2], MAX_WAIT).unwrap();
         self.failure.set(Some(Instant::now()));
         run(holder, "systemctl kill --kill-whom=main --signal=STOP sfha");
         wait_until("the reset", MAX_WAIT, || !holder.is_running()).unwrap();
         self.is_taken_over_from(holder);
+        run(self.witness(), "sed -i '/^stonith/s/true/false/' /etc/sfha/config.yml; sfha reload");
         holder.boot().unwrap();
     }
 

@@ -27,6 +27,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use sfha_proto::replication::CopyState;
 
 use super::Local;
+use super::lingering::stays_for;
 use crate::action::Action;
 use crate::agreement::message::GroupMessage;
 use crate::agreement::replication::{CopyReport, Question};
@@ -385,11 +386,13 @@ fn situation(cx: &GrantContext<'_>, database: &Database) -> Situation {
     let has_last_position =
         database.copy.report.state == CopyState::Stopped && database.copy.report.position.is_some();
     let wanted = match copy_here(cx, name) {
-        service
-            if service.is_none_or(|it| it.unit != database.service.unit)
-                || cx.membership.leaving.has_begun() =>
-        {
-            Wanted::Gone
+        service if service.is_none_or(|it| it.unit != database.service.unit) => Wanted::Gone,
+        _ if cx.membership.leaving.has_begun() => {
+            if stays_for(cx, name) && database.copy.is_started() {
+                Wanted::AsItIs
+            } else {
+                Wanted::Gone
+            }
         }
         _ if matches!(database.change, Some(Change::Stored(CopyCommand::ConfirmRemoval))) => Wanted::Released,
         // The state on this node's disk may be old.

@@ -22,6 +22,9 @@ const LAST_MESSAGES_TIMEOUT: Duration = Duration::from_millis(500);
 /// VIPs, take half the time.
 const LEAVING_TIMEOUT: Duration = Duration::from_millis(100);
 
+/// A stopping daemon [stays](crate::cluster::local::lingering) this long at most for a holder that is not stopping.
+const PATIENCE: Duration = Duration::from_secs(5);
+
 /// A removed node waits this long for the answer to its own request.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -30,6 +33,7 @@ pub(crate) struct Leaving {
     since: Option<Time>,
     /// All members know, or this node has waited long enough: it releases everything.
     announced: bool,
+    patient_until: Option<Time>,
     /// This node has left the group.
     left: bool,
 }
@@ -37,7 +41,7 @@ pub(crate) struct Leaving {
 /// What a daemon waits for before it leaves.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Unfinished {
-    /// Something has not stopped.
+    /// Something has not stopped, or another node [needs this one](crate::cluster::local::lingering).
     pub(crate) resources: bool,
     /// The group has not received a release.
     pub(crate) releases: bool,
@@ -48,7 +52,7 @@ pub(crate) struct Unfinished {
 impl Leaving {
     /// For a node that has announced its end already.
     pub(super) fn announced_at(since: Option<Time>) -> Self {
-        Self { since, announced: since.is_some(), left: false }
+        Self { since, announced: since.is_some(), ..Self::default() }
     }
 
     pub(crate) fn has_begun(&self) -> bool {
@@ -57,6 +61,10 @@ impl Leaving {
 
     pub(crate) fn is_announced(&self) -> bool {
         self.announced
+    }
+
+    pub(crate) fn is_patient(&self) -> bool {
+        self.patient_until.is_some()
     }
 
     pub(crate) fn has_left(&self) -> bool {
@@ -81,11 +89,12 @@ impl Membership {
     }
 
     pub(crate) fn begin_to_leave(&mut self, out: &mut Outbox, now: Time) {
-        self.leaving.since = Some(now);
+        (self.leaving.since, self.leaving.patient_until) = (Some(now), Some(now + PATIENCE));
         self.send(out, GroupMessage::Leaving);
     }
 
     pub(super) fn check_leaving_timeout(&mut self, now: Time) {
+        self.leaving.patient_until.take_if(|at| *at <= now);
         let connected = self.group.member().is_some();
         if self.leaving.announced_by().is_some_and(|at| at <= now || !connected) {
             self.leaving.announced = true;
@@ -131,6 +140,7 @@ impl Membership {
         let leaves = !self.leaving.left && !unfinished.resources && answers.is_none();
         let leave = self.leaving.since.filter(|_| leaves).map(|at| (at + LAST_MESSAGES_TIMEOUT, "leave"));
         let announced = self.leaving.announced_by().map(|at| (at, "notice"));
-        leave.into_iter().chain(announced).chain(answers.map(|at| (at, "farewell")))
+        let patience = self.leaving.patient_until.filter(|_| unfinished.resources).map(|at| (at, "leave"));
+        leave.into_iter().chain(announced).chain(patience).chain(answers.map(|at| (at, "farewell")))
     }
 }

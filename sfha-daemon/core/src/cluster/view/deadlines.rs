@@ -1,6 +1,7 @@
 //! What this node waits for.
 
 use super::View;
+use crate::cluster::local::lingering::stays_for;
 use crate::cluster::membership::leaving::Unfinished;
 use crate::time::Time;
 
@@ -36,8 +37,10 @@ impl View<'_> {
     }
 
     pub(crate) fn unfinished(&self) -> Unfinished {
+        let stays = self.membership.leaving.has_begun()
+            && self.state.services.keys().any(|name| stays_for(self, name));
         Unfinished {
-            resources: !self.local.has_stopped_everything(),
+            resources: stays || !self.local.has_stopped_everything(),
             releases: self.local.held.has_releases_in_flight(),
             commands: !self.log.proposals.is_empty(),
         }
