@@ -48,7 +48,7 @@ test: ## tests without the lab, and the main job in it; any one: make test ARGS=
 	@$(WITH_DEB) ./assets/dev/test.sh quick $(ARGS)
 
 .PHONY: test-lab
-test-lab: ## most other tests on whole nodes, in 25 minutes
+test-lab: ## most other tests on whole nodes, in 20 minutes
 	@$(SETUP) build lab $(WITH_ARGS)
 	@$(if $(ARGS),./assets/dev/clients.sh all)
 	@./assets/dev/deb.sh lab

@@ -7,7 +7,7 @@ set -eu
 # shellcheck source-path=SCRIPTDIR
 . "$(dirname -- "$0")/common.sh"
 
-budget=1500
+budget=1200
 times=tests/lab-times.txt
 
 case "${1:?check or record}" in

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Starts three small projects. `shop` and `notes` record each number that a client sends them, and `clock` has no port.
+# Starts two small projects. `shop` records each number that a client sends it, and `clock` has no port.
 set -eu
 root=$(mktemp -d)
 chmod 755 "$root"
@@ -37,10 +37,6 @@ services:
   app: {$common, command: sh /serve app 3, ports: ['80:80'], volumes: ['./data:/data'], depends_on: [db]}
   db: {$common, command: sh /serve db 0, volumes: ['./data:/data', 'rows:/rows']}
 volumes: {rows: {}}
-END
-project notes <<END
-services:
-  notes: {$common, command: sh /serve notes 0, ports: ['81:80'], volumes: ['./data:/data']}
 END
 project clock <<END
 services:

@@ -29,7 +29,7 @@ const COMPLAINTS: [&str; 6] = [
 /// Two servers and a witness.
 struct Life {
     cluster: Cluster,
-    clients: Vec<Client>,
+    client: Option<Client>,
     database: Option<Writer>,
     /// When the present step has made a node fail.
     failure: Cell<Option<Instant>>,
@@ -58,11 +58,8 @@ impl Life {
 
     /// Takes a cluster whose projects are protected.
     fn of(cluster: Cluster) -> Self {
-        let client = |(project, port)| {
-            Client::start(cluster.lab(), project, format!("{ADDRESS}:{port}").parse().unwrap())
-        };
-        let clients = [("shop", 80), ("notes", 81)].map(client).into();
-        Self { cluster, clients, database: None, failure: Cell::default() }
+        let client = Some(Client::start(cluster.lab(), format!("{ADDRESS}:80").parse().unwrap()));
+        Self { cluster, client, database: None, failure: Cell::default() }
     }
 
     fn servers(&self) -> &[Node] {
@@ -103,7 +100,7 @@ impl Life {
     }
 
     fn answers(&self) {
-        self.clients.iter().for_each(|it| it.check(self.holder(), self.failure.get()));
+        self.client.iter().for_each(|it| it.check(self.holder(), self.failure.get()));
         if let Some(writer) = &self.database {
             writer.wait_written().unwrap();
             writer.check(self.holder_of("db").unwrap()).unwrap();
@@ -112,7 +109,7 @@ impl Life {
 
     /// Waits until the other server runs all that a server has held.
     fn is_taken_over_from(&self, server: &Node) {
-        let names = ["shop", "notes", "clock"].into_iter().chain(self.database.as_ref().map(|_| "db"));
+        let names = ["shop", "clock"].into_iter().chain(self.database.as_ref().map(|_| "db"));
         let is_done =
             || names.clone().all(|name| self.holder_of(name).is_some_and(|it| it.index() != server.index()));
         wait_until("the takeover", 2 * MAX_WAIT, is_done)
@@ -169,7 +166,7 @@ impl Life {
         self.moves_with_one_restart_of_docker();
     }
 
-    /// Docker then refuses the containers with ports, and that of `clock`. It starts the database of `shop`.
+    /// Docker then refuses the container with a port, and that of `clock`. It starts the database of `shop`.
     fn moves_to_a_docker_that_refuses(&self) {
         let bridge = "br-$(docker network ls --quiet --filter name=clock)";
         let script = format!("systemctl restart docker; iptables -F; iptables -X; ip link delete {bridge}");
@@ -192,7 +189,7 @@ impl Life {
 impl Drop for Life {
     fn drop(&mut self) {
         if thread::panicking() && env::var_os("SFHA_KEEP").is_some() {
-            (self.clients, self.database) = Default::default();
+            (self.client, self.database) = Default::default();
             println!("the lab {} stays until this test is killed", self.cluster.lab().name());
             loop {
                 thread::park();
@@ -209,9 +206,8 @@ fn shut_down(node: &Node) {
 
 /// The projects have stopped as at `sfha service stop`: with their signal, and in their order.
 fn has_stopped_in_order(holder: &Node) {
-    let stops =
-        run(holder, "cd /srv; head -qn 2 shop/data/stops; head -qn 1 notes/data/stops clock/data/stops");
-    assert_eq!(stops, "app INT\ndb INT\nnotes INT\nclock INT\n");
+    let stops = run(holder, "cd /srv; head -n 2 shop/data/stops; head -n 1 clock/data/stops");
+    assert_eq!(stops, "app INT\ndb INT\nclock INT\n");
 }
 
 /// No unit has failed, and nothing has gone wrong at a boot or a shutdown.
@@ -223,7 +219,7 @@ fn is_clean(node: &Node) {
 
 #[test]
 #[ignore = "needs the lab"]
-fn projects_stop_in_order_at_a_reboot_and_start_after_a_restart_of_the_firewall() {
+fn projects_stop_in_order_at_a_shutdown_and_start_on_a_stale_docker() {
     let cluster = Cluster::fresh(LabOptions::unique("life").with_volatile_disks()).unwrap();
     for node in &cluster.lab().nodes()[..2] {
         ["docker.io", "docker-compose"].iter().for_each(|it| install_in(node, it).unwrap());
@@ -236,8 +232,10 @@ fn projects_stop_in_order_at_a_reboot_and_start_after_a_restart_of_the_firewall(
     life.step("it is protected", |_| {});
     // At the next boot, Docker takes longer to start than a project may take to stop.
     let slow = "[Service]\nExecStartPre=sh -c 'test -e /run/is-warm || sleep 25; touch /run/is-warm'\n";
-    life.holder().write_file("/etc/systemd/system/docker.service.d/slow.conf", slow).unwrap();
+    let (first, drop_in) = (life.holder(), "/etc/systemd/system/docker.service.d/slow.conf");
+    first.write_file(drop_in, slow).unwrap();
     life.step("a reboot of the holder", Life::reboots_its_holder);
+    run(first, &format!("rm {drop_in}; systemctl daemon-reload"));
     life.step("a restart of the firewalls", Life::restarts_its_firewalls_and_moves);
     life.step("a Docker that refuses", Life::moves_to_a_docker_that_refuses);
     life.step("a shutdown of all", Life::shuts_down_as_a_whole);

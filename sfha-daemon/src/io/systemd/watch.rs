@@ -150,7 +150,8 @@ impl<T: Fn(String, UnitState)> Watcher<'_, T> {
                 // After re-executing itself, systemd may have lost its subscribers.
                 restarted = restarts.next() => match restarted {
                     Some(Some(_)) => {
-                        manager.subscribe().await.map_err(failed)?;
+                        // It refuses if it has kept them.
+                        let _ = manager.subscribe().await;
                         let units = wanted.borrow().clone();
                         self.read_all(&units).await?;
                     }

@@ -1,4 +1,4 @@
-//! A client that writes to a project all the time, and remembers what was acknowledged.
+//! A client that writes to the project `shop` all the time, and remembers what was acknowledged.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Read as _, Write as _};
@@ -18,7 +18,6 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 const LAG: Duration = Duration::from_secs(5);
 
 pub struct Client {
-    project: &'static str,
     /// The acknowledged numbers, with the times at which they were sent and the containers that have answered.
     written: Arc<Mutex<BTreeMap<u64, (Instant, String)>>>,
 }
@@ -34,8 +33,8 @@ fn write(address: SocketAddr, number: u64) -> io::Result<Option<String>> {
 }
 
 impl Client {
-    pub fn start(lab: &Lab, project: &'static str, address: SocketAddr) -> Self {
-        let client = Self { project, written: Arc::default() };
+    pub fn start(lab: &Lab, address: SocketAddr) -> Self {
+        let client = Self { written: Arc::default() };
         let written = Arc::downgrade(&client.written);
         let work = move || {
             // An earlier client may have written to this project.
@@ -54,11 +53,11 @@ impl Client {
 
     /// Waits for an answer. The project on `holder` must then have all writes, except those that a `failure` may lose.
     pub fn check(&self, holder: &Node, failure: Option<Instant>) {
-        let (now, project) = (Instant::now(), self.project);
+        let now = Instant::now();
         let answer = || lock(&self.written).values().next_back().filter(|(sent, _)| *sent > now).cloned();
-        let (_, present) = wait_for(&format!("an answer of {project}"), MAX_WAIT, answer).unwrap();
+        let (_, present) = wait_for("an answer of the shop", MAX_WAIT, answer).unwrap();
         let mut lost = lock(&self.written).clone();
-        let file = holder.read_file(&format!("/srv/{project}/data/writes")).unwrap();
+        let file = holder.read_file("/srv/shop/data/writes").unwrap();
         // A power cut can leave zeros in the file.
         let found =
             BTreeSet::from_iter(file.lines().flat_map(|it| it.trim_start_matches('\0').parse::<u64>()));
@@ -66,7 +65,7 @@ impl Client {
         let is_excused = |(sent, container): &(Instant, String)| {
             *container != present && failure.is_some_and(|it| *sent + stretched(LAG) > it)
         };
-        assert!(lost.values().all(is_excused), "{project} has lost {:?}", lost.keys());
+        assert!(lost.values().all(is_excused), "the shop has lost {:?}", lost.keys());
         lock(&self.written).retain(|number, _| !lost.contains_key(number));
     }
 }

@@ -19,32 +19,32 @@ const NETWORK_MANAGER: &str = "systemctl disable --now networking; sed -i /eth0/
 
 type Step = (&'static str, fn(&Life));
 
-/// The first holder has Linux 6.1, Docker 20.10 and ifupdown. It returns from its reboot with systemd-networkd.
-/// The other server has Linux 6.12, Docker 26 and NetworkManager.
+/// The first server has Linux 6.1, Docker 20.10 and ifupdown. It returns from its reboot with systemd-networkd.
+/// The second has Linux 6.12, Docker 26 and NetworkManager. A move takes minutes, so the order needs no spare one.
 const STEPS: [Step; 20] = [
     ("an upgrade of sfha", Life::is_upgraded_node_by_node),
-    ("ifupdown", |life| life.restarts_the_network_of(0, "systemctl restart networking")),
+    ("NetworkManager", |life| {
+        life.stays_through(1, "nmcli device reapply eth0; systemctl restart NetworkManager")
+    }),
     ("fstrim", Life::is_trimmed),
+    ("a second image on Linux 6.12", |life| assert!(life.mounts_a_second_image_on(1))),
+    ("an upgrade of systemd", |life| life.stays_through(1, "dpkg --install /root/systemd/*.deb")),
+    ("a power cut", Life::loses_the_power_of_its_holder),
+    ("ifupdown", |life| life.stays_through(0, "systemctl restart networking")),
     ("a second image on Linux 6.1", |life| _ = life.mounts_a_second_image_on(0)),
+    ("a restart of Docker", |life| {
+        at_once(life.servers(), |node| drop(run(node, "systemctl restart docker")))
+    }),
+    ("a mesh VIP and new keys", Life::gets_a_mesh_vip_and_new_keys),
     ("a reboot of the holder", |life| {
         run(life.holder(), NETWORKD);
         life.reboots_its_holder();
     }),
-    ("NetworkManager", |life| {
-        life.restarts_the_network_of(1, "nmcli device reapply eth0; systemctl restart NetworkManager");
-    }),
-    ("a second image on Linux 6.12", |life| assert!(life.mounts_a_second_image_on(1))),
-    ("an upgrade of systemd", |life| drop(run(life.holder(), "dpkg --install /root/systemd/*.deb"))),
-    ("a power cut", Life::loses_the_power_of_its_holder),
+    ("a restart of the firewalls", Life::restarts_its_firewalls_and_moves),
     ("systemd-networkd", |life| {
         let script = "networkctl renew eth0; networkctl reload; networkctl reconfigure eth0";
-        life.restarts_the_network_of(0, &format!("{script}; systemctl restart systemd-networkd"));
+        life.stays_through(0, &format!("{script}; systemctl restart systemd-networkd"));
     }),
-    ("a restart of Docker", |life| {
-        at_once(life.servers(), |node| drop(run(node, "systemctl restart docker")))
-    }),
-    ("a restart of the firewalls", Life::restarts_its_firewalls_and_moves),
-    ("a mesh VIP and new keys", Life::gets_a_mesh_vip_and_new_keys),
     ("a paused holder", Life::has_its_holder_paused),
     ("no memory", Life::runs_out_of_memory),
     ("a fourth node", Life::gains_and_loses_a_node),
@@ -53,6 +53,9 @@ const STEPS: [Step; 20] = [
     ("a shutdown of one after the other", Life::shuts_down_and_has_its_last_holder_return_last),
     ("the watchdog", Life::is_reset_by_its_watchdog),
 ];
+
+/// The last step, after which there is no status.
+const PURGE: &str = "a purge";
 
 /// As the README says.
 fn install(node: &Node, package: &Path) {
@@ -86,9 +89,11 @@ fn protected_machines() -> Life {
 }
 
 impl Life {
-    fn restarts_the_network_of(&self, holder: usize, script: &str) {
+    /// Runs a script on the holder, which has to keep the projects.
+    fn stays_through(&self, holder: usize, script: &str) {
         assert_eq!(self.holder().index(), holder);
-        run(self.holder(), script);
+        run(self.holder(), &format!("{script}; sfha status --wait 2m"));
+        assert_eq!(self.holder().index(), holder);
     }
 
     fn reboots_its_standby(&self) {
@@ -109,9 +114,9 @@ impl Life {
         holder.boot().unwrap();
     }
 
-    /// As the page on versions says.
+    /// As the page on versions says. The holder comes last.
     fn is_upgraded_node_by_node(&self) {
-        for node in self.members() {
+        for node in self.members().iter().rev() {
             install(node, &package().unwrap());
             run(node, "systemctl try-restart sfha; sfha status --wait 4m --mixed-versions");
             self.answers();
@@ -208,9 +213,9 @@ impl Life {
 
     /// The projects then run on their last holder, as before sfha.
     fn is_purged_and_rebooted(&self) {
-        println!("== a purge and a reboot");
+        println!("== {PURGE}");
         let holder = self.holder();
-        run(holder, "for it in shop notes clock db; do sfha service remove $it --yes; done");
+        run(holder, "for it in shop clock db; do sfha service remove $it --yes; done");
         let writes = || run(holder, "cat /srv/shop/data/writes");
         let before = writes();
         at_once(self.members(), |node| {
@@ -227,17 +232,20 @@ impl Life {
     }
 }
 
-/// `SFHA_RESUME=LAB:STEP` goes on with that step, in a lab that `SFHA_KEEP` has kept.
+/// `SFHA_STEPS` selects steps, with commas between them. `SFHA_LAB` plays them in a lab that `SFHA_KEEP` has kept.
 #[test]
 #[ignore = "needs the lab"]
 fn a_server_lives_from_its_upgrade_to_its_purge() {
-    let resumed = env::var("SFHA_RESUME").unwrap_or_default();
-    let (mut life, first) = match resumed.split_once(':') {
-        Some((lab, step)) => (Life::of(Cluster::on(Lab::attach(lab).unwrap())), step),
-        None => (protected_machines(), STEPS[0].0),
-    };
+    let kept = env::var("SFHA_LAB").map(|it| Life::of(Cluster::on(Lab::attach(&it).unwrap())));
+    let mut life = kept.unwrap_or_else(|_| protected_machines());
     database::sql(life.holder_of("db").unwrap(), "truncate writes").unwrap();
     life.database = Some(Writer::start(life.cluster.lab(), &[VIP.parse().unwrap()]).unwrap());
-    STEPS.iter().skip_while(|(name, _)| *name != first).for_each(|(name, play)| life.step(name, play));
-    life.is_purged_and_rebooted();
+    let all = STEPS.map(|(name, _)| name).join(",") + "," + PURGE;
+    for name in env::var("SFHA_STEPS").unwrap_or(all).split(',') {
+        match STEPS.iter().find(|(it, _)| *it == name) {
+            Some((_, play)) => life.step(name, play),
+            None if name == PURGE => life.is_purged_and_rebooted(),
+            None => panic!("there is no step \"{name}\""),
+        }
+    }
 }
