@@ -47,7 +47,7 @@ const STEPS: [Step; 20] = [
     }),
     ("a paused holder", Life::has_its_holder_paused),
     ("no memory", Life::runs_out_of_memory),
-    ("a fourth node", Life::gains_and_loses_a_node),
+    ("two more nodes", Life::gains_and_loses_nodes),
     ("a reboot of the standby", Life::reboots_its_standby),
     ("a shutdown of all at once", Life::shuts_down_as_a_whole),
     ("a shutdown of one after the other", Life::shuts_down_and_has_its_last_holder_return_last),
@@ -67,7 +67,7 @@ fn install(node: &Node, package: &Path) {
 fn protected_machines() -> Life {
     let system = |debian| machine_system(debian, env!("CARGO_TARGET_TMPDIR").as_ref()).unwrap();
     let options =
-        LabOptions::unique("life").of_machines([Bookworm, Trixie, Trixie, Trixie].map(system).into());
+        LabOptions::unique("life").of_machines([Bookworm, Trixie, Trixie, Trixie, Trixie].map(system).into());
     let (cluster, begun) = (Cluster::on(Lab::up(&options.switched_off()).unwrap()), Instant::now());
     at_once(&cluster.lab().nodes()[..3], |node| {
         node.boot().unwrap();
@@ -138,25 +138,27 @@ impl Life {
         is_reached();
     }
 
-    /// The witness is away while a fourth node joins. It returns once that node is dead, and has a name without an address.
-    fn gains_and_loses_a_node(&self) {
-        let (first, fourth) = (self.cluster.node(0), self.cluster.node(3));
+    /// The witness is away while a fifth node joins; three nodes would admit none then. It returns once that node is
+    /// dead, and has a name without an address.
+    fn gains_and_loses_nodes(&self) {
+        let (first, new) = (self.cluster.node(0), &self.cluster.lab().nodes()[3..]);
+        at_once(new, |node| {
+            node.boot().unwrap();
+            install(node, &package().unwrap());
+        });
+        let join = |node| run(node, &format!("sfha join --witness {}", self.cluster.token(0).unwrap().token));
+        join(&new[0]);
         shut_down(self.witness());
-        fourth.boot().unwrap();
-        install(fourth, &package().unwrap());
-        let token = self.cluster.token(0).unwrap().token;
-        run(
-            fourth,
-            &format!("sfha join --witness {token}; echo {} fourth.invalid >>/etc/hosts", fourth.ip()),
-        );
-        run(fourth, "sfha mesh set-endpoint fourth.invalid");
-        self.cluster.wait_in_step(&[0, 1, 3], MAX_WAIT).unwrap();
-        self.failure.set(Some(Instant::now()));
-        fourth.cut().unwrap();
+        join(&new[1]);
+        run(&new[1], &format!("echo {} fifth.invalid >>/etc/hosts", new[1].ip()));
+        run(&new[1], "sfha mesh set-endpoint fifth.invalid");
+        self.cluster.wait_in_step(&[0, 1, 3, 4], MAX_WAIT).unwrap();
+        new[1].cut().unwrap();
         self.witness().boot().unwrap();
-        self.cluster.wait_in_step(&[0, 1, 2], 2 * MAX_WAIT).unwrap();
+        self.cluster.wait_in_step(&[0, 1, 2, 3], 2 * MAX_WAIT).unwrap();
         assert_eq!(run(self.witness(), "cat /sys/class/net/wg-sfha/statistics/tx_errors"), "0\n");
-        run(first, "sfha node remove node4 --yes");
+        run(first, "sfha node remove node5 --yes; sfha node remove node4 --yes");
+        new[0].cut().unwrap();
     }
 
     /// `fstrim` gives the unused room of a volume away, and sfha reserves it again.
