@@ -37,8 +37,8 @@ impl Trouble<'_> {
         })
     }
 
-    /// If it comes back, it gets another restart.
-    pub fn is_over(self) {
+    /// The trouble is over. If it comes back, it gets another restart.
+    pub fn end(self) {
         // Mostly there is none.
         let _ = fs::remove_file(self.mark());
     }
@@ -73,7 +73,7 @@ impl Start {
         if !lacks_rules().await
             || (self.cure(Trouble::NoRules, "it has lost its firewall rules").await && !lacks_rules().await)
         {
-            Trouble::NoRules.is_over();
+            Trouble::NoRules.end();
         }
     }
 

@@ -139,8 +139,8 @@ impl Run<'_> {
         Slot::Waiting(Standing::Broken(ContainerProblem::NotStarted, reason), retry)
     }
 
-    /// Restarts Docker if that may end its refusal to start a service with the project. The service then stays due.
-    async fn has_cured(&mut self, service: &str, error: &anyhow::Error) -> bool {
+    /// Restarts Docker if that may end its refusal to start a service with the project. Returns whether it has done so.
+    async fn cure(&mut self, service: &str, error: &anyhow::Error) -> bool {
         let (Some(start), model) = (&self.start, &self.prepared.model) else { return false };
         let (refusal, trouble) = (format!("{error:#}"), Trouble::Refusal { project: model.name(), service });
         let has_restarted = cure::blames_docker(&refusal).await
@@ -162,7 +162,7 @@ impl Run<'_> {
         }
         .await;
         if let ([service], Err(error)) = (services, &outcome)
-            && self.has_cured(service, error).await
+            && self.cure(service, error).await
         {
             self.follow(self.containers().await?).await?;
             return self.restart_due().await.map(|()| Vec::new());
@@ -186,7 +186,7 @@ impl Run<'_> {
                 Ok(()) => Slot::Launched,
             };
             if matches!(slot, Slot::Launched) {
-                Trouble::Refusal { project: model.name(), service }.is_over();
+                Trouble::Refusal { project: model.name(), service }.end();
                 let misses_data = self.owner.without_data.remove(*service);
                 for container in own.into_iter().filter(|it| !is_idle(it)) {
                     self.watch(container.clone()).await.misses_data = misses_data;
