@@ -70,6 +70,10 @@ impl Database {
         self.copies.get(&node).map_or(0, |data| data.starts)
     }
 
+    pub fn is_running(&self, node: NodeId) -> bool {
+        self.copies.get(&node).is_some_and(|data| data.server.runs())
+    }
+
     pub fn is_lagging(&self, node: NodeId, now: u64) -> bool {
         self.copies.get(&node).is_some_and(|data| data.lags_until > now)
     }

@@ -321,6 +321,12 @@ impl Run {
         self.world.befall(node, mishap, crate::world::micros(time));
     }
 
+    /// The server of the node's copy runs.
+    #[must_use]
+    pub fn has_running_copy(&self, node: NodeId) -> bool {
+        self.world.database.is_running(node)
+    }
+
     /// How often the node's copy has started.
     #[must_use]
     pub fn starts(&self, node: NodeId) -> u64 {

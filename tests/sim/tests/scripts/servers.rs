@@ -5,7 +5,6 @@ use sfha_core::config::replicas::Driver;
 use sfha_core::state::in_sync::CopyCommand;
 use sfha_proto::readiness::Obstacle;
 use sfha_proto::replication::{CopyState, CopyTask};
-use sfha_proto::status::ClusterStatus;
 use sfha_sim::Commit::{Asynchronous, Synchronous, Volatile};
 use sfha_sim::Mishap;
 
@@ -222,19 +221,19 @@ fn neither_standby_nor_a_shutdown_loses_an_asynchronous_write() {
 fn an_asynchronous_copy_that_shuts_down_leaves_the_record_first() {
     let script = Script::nodes(3).db_on(1, Asynchronous).seeds(8);
     two_copies(script).run(|s| {
+        s.deafen(1, secs(2));
         s.ask_to_stop(2);
-        s.until(|s| s.core(2, |core| !core.state().is_in_sync("db", 2)) || !s.core(2, |_| true));
-        assert!(s.core(2, |core| !core.state().is_in_sync("db", 2)));
+        s.within(secs(3), |s| s.core(2, |core| !core.state().is_in_sync("db", 2)));
     });
 }
 
 #[test]
 fn a_copy_that_shuts_down_with_its_primary_runs_until_that_has_stopped() {
-    let script = Script::nodes(3).db_on(1, Asynchronous).with(|db| db.stop_timeout_ms = 8000).slow_stops();
+    let script = Script::nodes(3).db_on(1, Asynchronous).with(|db| db.stop_timeout_ms = 8000);
     two_copies(script).run(|s| {
+        s.hang_systemd(1, secs(8));
         (1..=3).for_each(|node| s.ask_to_stop(node));
-        let is_running = |status: ClusterStatus| status.services[0].copies[1].state != CopyState::Stopped;
-        s.throughout(secs(7), |s| s.shows(2, is_running));
+        s.throughout(secs(7), |s| s.has_running_copy(2));
     });
 }
 
