@@ -10,6 +10,7 @@ use sfha_proto::message::Moved;
 
 use crate::agreement::leases::UnitLeases;
 use crate::agreement::message::{GroupMessage, Note};
+use crate::agreement::replication::CleanStops;
 use crate::carrier;
 use crate::config::fencing_settings::Level;
 use crate::config::provider::Target;
@@ -99,6 +100,8 @@ pub enum Action {
     Close(Closing),
     /// Write to disk which units the guard covered when they last ran. Nothing waits for it.
     StoreLeases { leases: UnitLeases },
+    /// Write to disk the last positions of the primaries that have stopped cleanly. Only the daemon's end waits for it.
+    StoreCleanStops { stops: CleanStops },
     /// The disk of this restored node counts again. Nothing waits for it.
     EndRestore,
     /// Send these nodes a datagram: a quorate ring exists without them.

@@ -256,6 +256,7 @@ impl Cluster {
             Event::StopFailed { name, remains } => self.local.services.findings.set_remains(name, remains),
             Event::LeftBehind { name, service } => self.local.held.left_behind(name, *service, now),
             Event::LastLeases { leases } => self.grants.last_leases.read(leases),
+            Event::CleanStops { stops } => self.local.clean_stops = stops,
             Event::Restored => self.log.restored.is_own = true,
             Event::CheckChanged { name, healthy, error } => {
                 self.local.check_changed(

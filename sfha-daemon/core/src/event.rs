@@ -10,6 +10,7 @@ use crate::agreement::condition::Condition;
 use crate::agreement::impairments::Impairment;
 use crate::agreement::leases::UnitLeases;
 use crate::agreement::message::GroupMessage;
+use crate::agreement::replication::CleanStops;
 use crate::carrier;
 use crate::config::resources::Service;
 use crate::driver;
@@ -201,6 +202,8 @@ pub enum Event {
     LeftBehind { name: String, service: Box<Service> },
     /// What the last [`StoreLeases`](crate::Action::StoreLeases) has written. Sent before `Connected`.
     LastLeases { leases: UnitLeases },
+    /// What the last [`StoreCleanStops`](crate::Action::StoreCleanStops) has written. Sent before `Connected`.
+    CleanStops { stops: CleanStops },
     /// This node was restored from a backup, and no [`EndRestore`](crate::Action::EndRestore) has followed. Sent before
     /// `Connected`.
     Restored,

@@ -181,7 +181,8 @@ impl EventLoop {
         // The first tick was due before the loop began, and would count as late.
         renewal.tick().await;
         let _asking = self.start_keeper();
-        self.handle(Event::LastLeases { leases: self.actuators.disk.last_leases() });
+        self.handle(Event::LastLeases { leases: self.actuators.disk.leases.get() });
+        self.handle(Event::CleanStops { stops: self.actuators.disk.clean_stops.get() });
         if self.actuators.disk.is_restored() {
             self.handle(Event::Restored);
         }
@@ -254,6 +255,7 @@ impl EventLoop {
             self.watchdog.disarm();
         }
         info!("left the group");
+        self.actuators.disk.clean_stops.flush().await;
     }
 
     fn take_turn(&mut self, event: Event) {
@@ -400,7 +402,8 @@ impl EventLoop {
                 let _ = self.events_tx.send(Event::Closed { round: closing.round, promises });
             }
             Action::EndRestore => disk.end_restore(),
-            Action::StoreLeases { leases } => self.actuators.disk.store_leases(leases),
+            Action::StoreLeases { leases } => disk.leases.store(leases),
+            Action::StoreCleanStops { stops } => disk.clean_stops.store(stops),
             Action::StartStandbyUnit { id, name, service } => {
                 services.start(id, kept::standby(&name), service)
             }

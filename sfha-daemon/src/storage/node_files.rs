@@ -62,6 +62,7 @@ pub fn node_files(paths: &Paths) -> Vec<NodeFile> {
         (paths.config_base(),      0o600,  NO,   Never,   YES,  NO,   YES),
         (paths.endpoints(),        0o644,  NO,   Never,   YES,  NO,   YES),
         (paths.last_leases(),      0o600,  NO,   Never,   NO,   NO,   YES),
+        (paths.clean_stops(),      0o600,  NO,   Never,   NO,   NO,   YES),
         (paths.alerts(),           0o600,  NO,   Never,   NO,   NO,   YES),
         (paths.last_sign(),        0o600,  NO,   Never,   NO,   NO,   YES),
         (paths.proofs(),           0o600,  NO,   Never,   NO,   NO,   YES),

@@ -92,6 +92,8 @@ impl Paths {
         endpoints: lib / "endpoints.json",
         /// The units that the guard covered when they last ran.
         last_leases: lib / "last-leases.json",
+        /// The last positions of the primaries that have stopped cleanly.
+        clean_stops: lib / "clean-stops.json",
         /// The incidents, and their messages that are not delivered yet.
         alerts: lib / "alerts.json",
         /// When this node last had quorum. It is only kept while alerts have a target.

@@ -122,6 +122,9 @@ impl World {
             Action::StoreLeases { leases } => {
                 self.remember(node, |machine| machine.notes.last_leases = leases)
             }
+            Action::StoreCleanStops { stops } => {
+                self.remember(node, |machine| machine.notes.clean_stops = stops)
+            }
             Action::StartStandbyUnit { id, .. } => self.set_standby_unit(node, id, true),
             Action::StopStandbyUnit { id, .. } => self.set_standby_unit(node, id, false),
             Action::ReportPresence { nodes, presence } => {

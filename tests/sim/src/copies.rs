@@ -74,6 +74,10 @@ impl Database {
         self.copies.get(&node).is_some_and(|data| data.server.runs())
     }
 
+    pub fn has_all_writes(&self, node: NodeId) -> bool {
+        self.copies.get(&node).is_some_and(|it| it.log.starts_with(&self.acknowledged))
+    }
+
     pub fn is_lagging(&self, node: NodeId, now: u64) -> bool {
         self.copies.get(&node).is_some_and(|data| data.lags_until > now)
     }

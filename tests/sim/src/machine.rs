@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use sfha_core::agreement::leases::UnitLeases;
+use sfha_core::agreement::replication::CleanStops;
 use sfha_core::config::resources::Vip;
 use sfha_core::record::Log;
 use sfha_core::timing::ADDRESS_LIFETIME;
@@ -135,6 +136,8 @@ pub struct Machine {
 pub struct Notes {
     /// The last leases of units.
     pub last_leases: UnitLeases,
+    /// The last positions of primaries that have stopped cleanly.
+    pub clean_stops: CleanStops,
 }
 
 /// Until when something does not answer.

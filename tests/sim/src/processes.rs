@@ -37,9 +37,12 @@ impl World {
             Log { start, turns: Vec::new(), cut: false }
         });
         machine.daemon = Some(Daemon::new(pid, self.now, Cluster::new(settings, machine.disk.clone()), log));
-        let leases = machine.notes.last_leases.clone();
+        let (leases, stops) = (machine.notes.last_leases.clone(), machine.notes.clean_stops.clone());
         if !leases.is_empty() {
             self.push(node, 0, 0, Event::LastLeases { leases });
+        }
+        if !stops.is_empty() {
+            self.push(node, 0, 0, Event::CleanStops { stops });
         }
         if self.scenario.leased && self.version(node).has_leases() {
             let seed = self.rng.below(u64::MAX);

@@ -175,6 +175,7 @@ fn kind(event: &Event) -> &'static str {
         Event::StopFailed { .. } => "stop failed",
         Event::LeftBehind { .. } => "left behind",
         Event::LastLeases { .. } => "last leases",
+        Event::CleanStops { .. } => "clean stops",
         Event::Restored => "restored",
         Event::CheckChanged { .. } => "check changed",
         Event::Conflict { .. } => "conflict",

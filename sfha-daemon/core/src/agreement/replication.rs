@@ -1,5 +1,7 @@
 //! What the members report about their copies of a replicated service, and which of them may be promoted.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use sfha_proto::replication::{CopyState, DriverProblem};
 use sfha_proto::volume::VolumeStatus;
@@ -27,6 +29,16 @@ pub struct Question {
     pub epoch: u64,
     pub id: ActionId,
 }
+
+/// The last position of a primary that was put in standby or shut down, and may not have waited for its copies.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CleanStop {
+    pub generation: u64,
+    pub number: u64,
+}
+
+/// By the name of the service.
+pub type CleanStops = BTreeMap<String, CleanStop>;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CopyReport {

@@ -20,6 +20,7 @@ pub(super) mod services;
 use std::collections::BTreeSet;
 
 use crate::agreement::message::GroupMessage;
+use crate::agreement::replication::CleanStops;
 use crate::cluster::grants::GrantContext;
 use crate::cluster::log::proposals::Proposals;
 use crate::cluster::outbox::Outbox;
@@ -51,6 +52,7 @@ pub(crate) struct Local {
     pub(crate) standby_units: StandbyUnits,
     pub(crate) runs: Runs,
     pub(crate) replication: Replication,
+    pub(crate) clean_stops: CleanStops,
     pub(crate) conditions: Conditions,
     /// The circumstances in which all resources were checked last.
     pub(crate) checked_in: Circumstances,

@@ -339,6 +339,12 @@ impl Run {
         self.world.database.rebuilds
     }
 
+    /// Whether the node's copy has all acknowledged writes.
+    #[must_use]
+    pub fn has_all_writes(&self, node: NodeId) -> bool {
+        self.world.database.has_all_writes(node)
+    }
+
     /// The primary serves its clients, and refuses the login of the driver.
     pub fn refuse_logins(&mut self, time: Duration) {
         self.world.database.refuses_until = self.after(time);

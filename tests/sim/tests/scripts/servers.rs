@@ -237,6 +237,29 @@ fn a_copy_that_shuts_down_with_its_primary_runs_until_that_has_stopped() {
     });
 }
 
+/// Without a lag, the copy gets the last writes in most seeds.
+#[test]
+fn after_a_shutdown_of_all_only_a_copy_with_the_last_writes_takes_over() {
+    for (first, lag) in [(1..=3, secs(8)), (1..=1, secs(8)), (1..=3, secs(0))] {
+        two_copies(Script::nodes(3).db_on(1, Asynchronous).seeds(4)).run(|s| {
+            s.lag(2, lag);
+            s.wait(ms(500));
+            first.clone().for_each(|node| s.ask_to_stop(node));
+            (1..=3).for_each(|node| s.stop_daemon(node));
+            let is_behind = !s.has_all_writes(2);
+            s.power_off(&[1, 2, 3]);
+            (1..=3).for_each(|node| s.allow(Delay::Daemon(node)));
+            s.start_together(&[2, 3]);
+            if is_behind {
+                s.throughout(secs(90), |s| !s.holds(2, "db"));
+                assert!(s.waits_for(3, WaitCause::CopyAhead));
+                ask(s, CopyCommand::AcceptLoss(2));
+            }
+            s.until(|s| s.holds(2, "db"));
+        });
+    }
+}
+
 /// The move fails for lack of the last writes. Node 1 has started its copy, and is not promoted again yet.
 #[test]
 fn standby_loses_no_asynchronous_write_just_after_a_move_has_come_back() {

@@ -7,13 +7,14 @@
 //! | 3. A node leaves the record on disk first; then the primary stops waiting for it | [`primary`] |
 //! | 4. A node joins once the primary waits for it, and it has reached a position that was read after that | [`primary`] |
 //! | 5. A copy with another identity is unfit | [`copy`], [`may_lead`](crate::agreement::ledger::Ledger::may_lead) |
-//! | 6. After a clean stop, the next primary needs the last position of the old one, which otherwise starts again | [`choice`] |
+//! | 6. After a clean stop, the next primary needs the last position of the old one, which otherwise starts again | [`choice`], [`clean_stop`] |
 //! | 7. No copy is promoted that has less than it once had on disk | [`floor`] |
 //!
 //! The ledger gives the service out like any other. To start it is to promote the unit that already runs, and to stop it
 //! stops the unit, which then starts again as a replica. With a volume, the copy is promoted and then the unit starts.
 
 mod choice;
+mod clean_stop;
 mod copy;
 mod edits;
 mod floor;
@@ -42,7 +43,6 @@ use crate::state::command::Command;
 use crate::state::in_sync::{CopyCommand, Record};
 use crate::time::Time;
 
-use choice::CleanStop;
 use copy::{LocalCopy, Situation, Wanted};
 use edits::Edits;
 use import::Attempts;
@@ -65,8 +65,6 @@ struct Database {
     reported: Option<CopyReport>,
     /// There is one at a time.
     change: Option<Change>,
-    /// It stays known when that node has gone.
-    clean_stop: Option<CleanStop>,
     /// How far the copies were behind the last primary, in milliseconds.
     last_lags: Vec<(NodeId, u64)>,
     /// What it had replayed before its last promotion that timed out.
@@ -103,7 +101,6 @@ impl Database {
             kept: None,
             reported: None,
             change: None,
-            clean_stop: None,
             last_lags: Vec::new(),
             timed_out_at: None,
             import: Attempts::default(),
@@ -193,6 +190,7 @@ impl Local {
         out: &mut Outbox,
         now: Time,
     ) {
+        self.remember_clean_stops(cx, out);
         let replicated =
             cx.state.services.iter().filter(|(_, it)| it.replicas.is_some()).map(|(name, _)| name);
         let names = replicated.chain(cx.state.retired.keys()).chain(self.replication.0.keys());
@@ -243,7 +241,6 @@ impl Local {
         {
             self.services.end_fail_over(cx, out, &database.name);
         }
-        database.clean_stop = CleanStop::observe(cx, &database.name).or(database.clean_stop);
         self.stand_for_primary(cx, proposals, out, database, now);
         if cx.state.retired.contains_key(&database.name) {
             retire(cx, proposals, out, database, now);

@@ -55,7 +55,10 @@ impl Group {
             Action::ProbeService { id, .. } => {
                 self.queue.push_back((node, Event::ActionFinished { id, outcome: Ok(()) }));
             }
-            Action::ConfirmStopped { .. } | Action::StoreLeases { .. } | Action::EndRestore => {}
+            Action::ConfirmStopped { .. }
+            | Action::StoreLeases { .. }
+            | Action::StoreCleanStops { .. }
+            | Action::EndRestore => {}
             Action::EndLeases => {
                 if let Some(machine) = self.machines.get_mut(&node) {
                     machine.leases_ended = Some(self.now);

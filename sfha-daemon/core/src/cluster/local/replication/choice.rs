@@ -17,38 +17,6 @@ pub(super) enum Choice {
     Move(GroupMessage),
 }
 
-/// The last position of a primary that was put in standby or shut down, and may not have waited for its copies.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct CleanStop {
-    generation: u64,
-    number: u64,
-}
-
-impl CleanStop {
-    pub fn observe(cx: &GrantContext<'_>, name: &str) -> Option<Self> {
-        cx.state.replicas_of(name).filter(|replicas| !replicas.is_durable())?;
-        let record = cx.state.copies.get(name)?;
-        // It runs as a copy again if a move that lacked its last writes has brought the service back.
-        let has_stopped = |copy: &&CopyReport| matches!(copy.state, CopyState::Stopped | CopyState::Waiting);
-        let number = cx.ledger.copy(name, record.primary).filter(has_stopped)?.number()?;
-        (!cx.grants.candidates(cx).contains(&record.primary))
-            .then_some(Self { generation: record.generation, number })
-    }
-
-    /// That primary, if it had more, unless it is known to have lost it or to fail.
-    pub fn ahead_of(self, cx: &GrantContext<'_>, name: &str, position: u64) -> Option<NodeId> {
-        let node = cx.state.copies.get(name).filter(|record| record.generation == self.generation)?.primary;
-        let has_more = |copy: &CopyReport| {
-            copy.state == CopyState::Starting
-                || (cx.ledger.may_lead(cx.state, name, node) && copy.number() > Some(position))
-        };
-        let may_return =
-            cx.state.data_nodes(name).any(|other| other == node) && !cx.ledger.is_unable(name, node);
-        (self.number > position && may_return && cx.ledger.copy(name, node).is_none_or(has_more))
-            .then_some(node)
-    }
-}
-
 pub(super) fn choose(cx: &GrantContext<'_>, name: &str, candidate: &Candidate, own: &CopyReport) -> Choice {
     let is_durable = cx.state.replicas_of(name).is_some_and(Replicas::is_durable);
     // Such a copy has every acknowledged write, even if another has received more.

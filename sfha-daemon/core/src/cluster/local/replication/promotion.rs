@@ -138,7 +138,8 @@ impl Local {
         let choice = choose(cx, &database.name, candidate, &database.copy.report);
         let may_be_behind = !database.copy.report.has_followed;
         let ahead = copy_ahead(cx, &database.name, position.number).filter(|_| may_be_behind);
-        let stopped = database.clean_stop.and_then(|stop| stop.ahead_of(cx, &database.name, position.number));
+        let stop = self.clean_stops.get(&database.name);
+        let stopped = stop.and_then(|it| it.ahead_of(cx, &database.name, position.number));
         candidate.behind = ahead.or(stopped).filter(|_| matches!(choice, Choice::Lead));
         match choice {
             Choice::Wait => {}

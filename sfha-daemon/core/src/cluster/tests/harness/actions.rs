@@ -104,6 +104,7 @@ impl Lab {
             Action::CancelCarrier { name } => return self.done.push(format!("{id} cancel {name}")),
             Action::EndRestore => return self.done.push(format!("{id} counts again")),
             Action::StoreLeases { leases } => return drop(self.last_leases.insert(id, leases)),
+            Action::StoreCleanStops { .. } => return,
             Action::EndLeases => return self.leases_ended.push((self.now_ms, id)),
             Action::ReportPresence { nodes, presence } => {
                 return self.direct.presences.push((nodes, presence));
