@@ -10,6 +10,7 @@
 #![forbid(unsafe_op_in_unsafe_fn)]
 
 pub mod clock;
+pub mod groups;
 pub mod lease;
 pub mod process;
 pub mod table;

@@ -19,8 +19,8 @@ pub trait Stopper {
 pub fn scan(table: &Table, guard: usize, stopper: &mut impl Stopper, now: Duration) -> Duration {
     table.beat(guard, now);
     let over = table.over(now);
-    for group in over.iter().flat_map(|leased| &leased.groups) {
-        kill(group);
+    for group in over.iter().flat_map(|leased| &leased.groups).flat_map(|it| crate::groups::matching(it)) {
+        kill(&group);
     }
     stopper.stop(&over, now);
     match over.is_empty() {
