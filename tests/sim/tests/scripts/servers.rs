@@ -237,6 +237,21 @@ fn a_copy_that_shuts_down_with_its_primary_runs_until_that_has_stopped() {
     });
 }
 
+/// Its primary cannot know that it is about to stop, too. The order of the two notices is left to chance when all nodes shut down.
+#[test]
+fn a_copy_that_shuts_down_just_before_its_primary_waits_for_it_afterwards() {
+    two_copies(Script::nodes(3).db_on(1, Asynchronous).seeds(4)).run(|s| {
+        s.ask_to_stop(2);
+        s.wait(ms(200));
+        (1..=3).for_each(|node| s.stop_daemon(node));
+        s.power_off(&[1, 2, 3]);
+        (1..=3).for_each(|node| s.allow(Delay::Daemon(node)));
+        s.start_together(&[2, 3]);
+        s.throughout(secs(60), |s| !s.holds(2, "db"));
+        assert!(s.core(2, |core| !core.state().is_in_sync("db", 2)));
+    });
+}
+
 /// Without a lag, the copy gets the last writes in most seeds.
 #[test]
 fn after_a_shutdown_of_all_only_a_copy_with_the_last_writes_takes_over() {
