@@ -80,6 +80,7 @@ service-container = { $problem ->
         [waiting] container { $name } waits for another container
         [no-data] container { $name } lacks its files
         [no-image] container { $name } waits for the image that last wrote its files
+        [writes-outside] container { $name } writes to a folder that is not replicated; run “sfha protect” on its node
        *[unhealthy] container { $name } is unhealthy
     }
 service-containers-stopped = to start it, use Docker or “sfha service restart { $name }”
@@ -687,6 +688,19 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [group-maintained] the new service has to start on this node, together with { $name }, which is in maintenance on another node. End that maintenance first.
         [group-no-interface] the new service has to start on this node, together with the VIP { $name }, for which the node has no interface. Correct the VIP, or create the interface.
         [group-not-ready] the new service has to start on this node, together with { $name }, which cannot run there now. The status gives the reason. Repair that first.
+        [protect-whole] the service docker has all projects. To replicate another folder, use --include.
+        [include] --include is only for the service docker. Add --whole.
+        [include-folder] sfha cannot replicate a folder of the system, a share, or a folder that is or has a mount. Name a folder inside it.
+        [docker-volume] Docker only moves with its data. Run: sfha protect --whole
+        [docker-beside-project] a cluster cannot have both Docker itself and a single project as services, because Docker would only run on one node. Remove one kind first: sfha service remove NAME
+        [docker-release] all nodes have to be online and run this version of sfha. Start that node, or upgrade it.
+        [docker-missing] Docker is not installed there, or its /etc/docker/daemon.json cannot be read. Rootless Docker and the snap are not supported.
+        [docker-swarm] its Docker is part of a Swarm, which cannot move to another node. Leave it first: docker swarm leave
+        [docker-driver] sfha cannot replicate the images of the storage driver { $name }. Use overlay2, or protect single projects: sfha protect
+        [docker-root-option] an option of dockerd sets its folder. Set it in /etc/docker/daemon.json instead: "data-root": "{ $name }"
+        [docker-root] all nodes need the same folder for Docker's data. In /etc/docker/daemon.json there, set "data-root": "{ $name }", and restart Docker.
+        [docker-busy] containers run there, and Docker would only run on one node: { $name }. Stop them, or protect single projects: sfha protect
+        [docker-holder] Docker runs on { $node }. Type the command there.
         [protect-folder] a project cannot be replicated from a folder of the system, or from one that has a mount. Move the project to a folder of its own.
         [protect-room] all volumes together need this much in /var/lib/sfha-volumes, and { $node } has less. Make room there, exclude folders (--exclude), or give each volume a smaller size (--size, at least 512M).
         [protect-large] this folder has { $size }, and { $node } lacks the room for it in /var/lib/sfha-volumes. Make room there, or exclude the folder (--exclude). To exclude only its large files, first move them out of the project's folder.
@@ -1406,6 +1420,8 @@ arg-service-stop-timeout = Stop timeout, before SIGKILL [if new: 20s]
 arg-service-parameter = Parameter of the agent or driver, not secret
 arg-service-cut-off-timeout = Time before SIGKILL on a node cut off [if new: 1500ms]
 arg-protect-folders = Folders of the projects [default: all projects that run here]
+arg-protect-whole = Protect Docker itself, with all its containers, as the service docker
+arg-protect-include = Folders that the service docker replicates whatever their size
 arg-protect-with = VIP that the projects go with [default: proposed in the plan]
 arg-protect-size = Fixed size of each volume [default: it grows with its data]
 arg-exclude = Folders that stay on each node, and are not replicated
@@ -1570,6 +1586,8 @@ not-ready-remedy = { $reason ->
         [no-gpu] Install a GPU there, with its driver and its container toolkit.
         [no-device] Attach it there, or remove it from “devices” in the Compose file.
         [no-address] Remove that address from “ports” in the Compose file, and restart the service.
+        [old-docker] Upgrade Docker there: an older one may not read the data.
+        [other-docker-setting] Set it there, in /etc/docker/daemon.json or /etc/containerd/config.toml. Remove the setting if it is null.
         [other-docker-root] Docker has another data-root there, with other files in a volume of that name. Move these files away.
         [name-taken] Set another COMPOSE_PROJECT_NAME in the .env file of one of them.
         [local-data] Replicate that data (--replicate, or “replicas.folders”), or put it on shared storage. If each node is meant to have its own, use --exclude or --local-data with sfha service set.
@@ -1626,6 +1644,8 @@ lacks-runtime = Docker has no runtime { $name }
 lacks-gpu = no GPU for container { $name }
 lacks-device = device { $name } missing
 lacks-address = a port is published on { $name }, which is not its address
+lacks-new-docker = Docker is older than version { $name }
+lacks-docker-setting = Docker lacks the setting { $name }
 lacks-other-docker-root = Docker does not use { $name }
 lacks-name = the project in { $name } has the same name
 lacks-data = a takeover would leave behind { $name }
@@ -2887,12 +2907,30 @@ protect-plan-shared = { $name }: { $folders } ({ $size }), shared by { $names }
 protect-plan-volumes = Their volumes take { $size } on each of { $nodes }. The projects run during the copy, and then restart one at a time. A failure can lose the last seconds of writes.
 protect-plan-critical = If { $names } keeps failing, all projects move. Any other project that fails stays where it is.
 protect-plan-slow = The pause of { $names } lasts as long as a whole copy, because the file system does not show each change.
+protect-docker = Docker and all its containers will move from { $node } with the { $kind ->
+        [new] new VIP
+       *[old] VIP
+    } { $vip } ({ $address }).
+protect-docker-folders = These folders are replicated ({ $size }): { $folders }.
+protect-docker-volume = Their volume takes { $size } on each of { $nodes }. The containers run during the copy, and then Docker restarts once. From then on, it only runs on one node. A failure can lose the last seconds of writes.
+protect-docker-more = These folders are added to the service docker ({ $size }): { $folders }. sfha copies them in the background, and then restarts Docker once.
+protect-docker-nothing = Docker is protected, and there is no folder to add.
+protect-docker-lacks = On { $node }: { $why }. { $remedy }
+protect-verdict = { $verdict ->
+        [whole] Verdict: the whole of Docker is protected.
+       *[partly] Verdict: Docker is protected in part.
+    }
+protect-step = { $number }. On { $node }: { $command }
+done-protect-docker = The cluster now runs Docker.
 protect-skipped = { $path } is not protected. { $why }
 protect-left = { $kind ->
         [data] sfha cannot replicate a whole disk or a folder of the system: { $names }. Provide it on the other servers, where its containers wait for it, and use --exclude.
         [excluded] Each node keeps its own files in: { $names }. A container waits where its folder is empty.
         [read-only] These paths are only read, and are not replicated. Copy them to the other servers: { $names }.
         [device] The other servers need these devices, too: { $names }.
+        [library] Shares, disks and large folders are not replicated: { $names }. On a server that lacks one, only its containers wait. To replicate a large folder, use --include.
+        [project-folder] The containers of these projects move, but their Compose files stay behind: { $names }.
+        [temporary] These one-off containers end when Docker restarts, and are not started again: { $names }.
         [docker-socket] What a container creates through Docker's socket stays behind: { $names }.
         [project] These projects stay behind: { $names }.
         [container] These containers are in no project, and stay behind: { $names }.
@@ -3962,6 +4000,10 @@ concern-releasing = { $name } was removed, but its data is not handed back yet o
 releasing-failed = On { $node }: { $problem }. The cluster keeps trying.
 done-resumed = The project now runs on { $node } without sfha, with its own restart policies.
 released-anonymous = The files of an anonymous volume are in the Docker volume { $name } ({ $folder }). The Compose file does not name it, so a new container would start without them. Before “docker compose down”, or a start on another node, declare it in that file with “name: { $name }”, and mount it in place of the anonymous volume.
+released-docker = Docker runs its containers without sfha again, on { $node ->
+        [no-value] its last primary
+       *[other] { $node }
+    }. The other nodes have their own Docker back.
 released-start = The application is stopped. To start it without sfha, type on { $node ->
         [no-value] its last primary
        *[other] { $node }

@@ -82,6 +82,7 @@ service-container = { $problem ->
         [waiting] conteneur { $name } en attente d’un autre conteneur
         [no-data] conteneur { $name } privé de ses fichiers
         [no-image] conteneur { $name } en attente de l’image qui a écrit ses fichiers en dernier
+        [writes-outside] le conteneur { $name } écrit dans un dossier non répliqué ; lancez sfha protect sur son nœud
        *[unhealthy] contrôle de santé du conteneur { $name } en échec
     }
 service-containers-stopped = pour le démarrer, utilisez Docker ou « sfha service restart { $name } »
@@ -703,6 +704,19 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [group-maintained] le nouveau service doit démarrer sur ce nœud avec { $name }, qui est en maintenance sur un autre nœud. Mettez d’abord fin à cette maintenance.
         [group-no-interface] le nouveau service doit démarrer sur ce nœud avec la VIP { $name }, pour laquelle ce nœud n’a pas d’interface. Corrigez la VIP, ou créez l’interface.
         [group-not-ready] le nouveau service doit démarrer sur ce nœud avec { $name }, qui ne peut pas y tourner pour l’instant. L’état du cluster en donne la raison. Corrigez d’abord ce problème.
+        [protect-whole] le service docker comprend déjà tous les projets. Pour répliquer un autre dossier, utilisez --include.
+        [include] --include ne vaut que pour le service docker. Ajoutez --whole.
+        [include-folder] sfha ne réplique ni un dossier système, ni un partage, ni un dossier qui est ou contient un montage. Indiquez un de ses sous-dossiers.
+        [docker-volume] Docker ne bascule qu’avec ses données. Lancez : sfha protect --whole
+        [docker-beside-project] un cluster ne peut pas avoir pour services à la fois Docker et un projet isolé, car Docker ne tournerait que sur un nœud. Retirez d’abord l’un des deux : sfha service remove NOM
+        [docker-release] tous les nœuds doivent être en ligne et exécuter cette version de sfha. Démarrez ce nœud, ou mettez-le à jour.
+        [docker-missing] Docker n’y est pas installé, ou son fichier /etc/docker/daemon.json est illisible. Docker rootless et le snap ne sont pas pris en charge.
+        [docker-swarm] son Docker appartient à un Swarm, qui ne peut pas changer de nœud. Quittez-le d’abord : docker swarm leave
+        [docker-driver] sfha ne peut pas répliquer les images du pilote de stockage { $name }. Utilisez overlay2, ou protégez les projets un par un : sfha protect
+        [docker-root-option] son dossier est défini par une option de dockerd. Indiquez-le plutôt dans /etc/docker/daemon.json : "data-root": "{ $name }"
+        [docker-root] Docker doit garder ses données dans le même dossier sur tous les nœuds. Sur celui-ci, écrivez "data-root": "{ $name }" dans /etc/docker/daemon.json, puis redémarrez Docker.
+        [docker-busy] des conteneurs y tournent, alors que Docker ne tournerait plus que sur un nœud : { $name }. Arrêtez-les, ou protégez les projets un par un : sfha protect
+        [docker-holder] Docker tourne sur { $node }. Tapez la commande sur ce nœud.
         [protect-folder] un projet ne peut pas être répliqué depuis un dossier système, ni depuis un dossier qui contient un montage. Placez-le dans un dossier à lui.
         [protect-room] c’est la place qu’exigent tous les volumes réunis dans /var/lib/sfha-volumes, et { $node } en a moins. Libérez-y de la place, excluez des dossiers (--exclude), ou réduisez la taille de chaque volume (--size, 512M au minimum).
         [protect-large] ce dossier contient { $size }, et { $node } manque de place pour lui dans /var/lib/sfha-volumes. Libérez-y de la place, ou excluez le dossier (--exclude). Pour n’exclure que ses gros fichiers, sortez-les d’abord du dossier du projet.
@@ -1422,6 +1436,8 @@ arg-service-stop-timeout = Délai maximal d’arrêt, avant SIGKILL [à l’ajou
 arg-service-parameter = Paramètre de l’agent ou du pilote, non secret
 arg-service-cut-off-timeout = Délai avant SIGKILL sur un nœud isolé [à l’ajout : 1500ms]
 arg-protect-folders = Dossiers des projets [par défaut : tous ceux qui tournent ici]
+arg-protect-whole = Protéger Docker et tous ses conteneurs, dans le service docker
+arg-protect-include = Dossiers que le service docker réplique quelle que soit leur taille
 arg-protect-with = VIP à laquelle les associer [par défaut : proposée dans le plan]
 arg-protect-size = Taille fixe de chaque volume [par défaut : il suit ses données]
 arg-exclude = Dossiers qui restent propres à chaque nœud, sans réplication
@@ -1583,6 +1599,8 @@ not-ready-remedy = { $reason ->
         [no-gpu] Installez un GPU sur ce nœud, avec son pilote et ses outils pour conteneurs.
         [no-device] Branchez-le sur ce nœud, ou retirez-le de « devices » dans le fichier Compose.
         [no-address] Retirez cette adresse de « ports » dans le fichier Compose, puis redémarrez le service.
+        [old-docker] Mettez-y Docker à jour : une version plus ancienne risque de ne pas lire les données.
+        [other-docker-setting] Ajoutez-y ce réglage, dans /etc/docker/daemon.json ou /etc/containerd/config.toml. S’il vaut null, supprimez-le.
         [other-docker-root] Docker y a un autre data-root, avec d’autres fichiers dans un volume du même nom. Déplacez ces fichiers.
         [name-taken] Donnez un autre COMPOSE_PROJECT_NAME dans le fichier .env de l’un des deux.
         [local-data] Répliquez ces données (--replicate, ou replicas.folders), ou placez-les sur un stockage partagé. Si chaque nœud doit avoir les siennes, passez --exclude ou --local-data à sfha service set.
@@ -1639,6 +1657,8 @@ lacks-runtime = runtime { $name } inconnu de Docker
 lacks-gpu = aucun GPU pour le conteneur { $name }
 lacks-device = périphérique { $name } absent
 lacks-address = un port est publié sur { $name }, qui n’est pas son adresse
+lacks-new-docker = Docker est antérieur à la version { $name }
+lacks-docker-setting = Docker n’a pas le réglage { $name }
 lacks-other-docker-root = Docker n’utilise pas { $name }
 lacks-name = le projet de { $name } porte le même nom
 lacks-data = une reprise se ferait sans { $name }
@@ -2904,12 +2924,30 @@ protect-plan-shared = { $name } : { $folders } ({ $size }), partagé par { $nam
 protect-plan-volumes = Leurs volumes occupent { $size } sur chacun de ces nœuds : { $nodes }. Les projets tournent pendant la copie, puis redémarrent un par un. Une panne peut faire perdre les dernières secondes d’écriture.
 protect-plan-critical = Si { $names } échoue à répétition, tous les projets basculent. Tout autre projet en échec reste sur place.
 protect-plan-slow = La pause de { $names } dure autant qu’une copie complète, car le système de fichiers ne signale pas chaque modification.
+protect-docker = Le Docker de { $node } et tous ses conteneurs basculeront avec la { $kind ->
+        [new] nouvelle VIP
+       *[old] VIP
+    } { $vip } ({ $address }).
+protect-docker-folders = Ces dossiers sont répliqués ({ $size }) : { $folders }.
+protect-docker-volume = Leur volume occupe { $size } sur chacun de ces nœuds : { $nodes }. Les conteneurs tournent pendant la copie, puis Docker redémarre une fois. Il ne tourne ensuite que sur un nœud. Une panne peut faire perdre les dernières secondes d’écriture.
+protect-docker-more = Ces dossiers sont ajoutés au service docker ({ $size }) : { $folders }. sfha les copie en arrière-plan, puis redémarre Docker une fois.
+protect-docker-nothing = Docker est protégé, et il n’y a aucun dossier à ajouter.
+protect-docker-lacks = Sur { $node } : { $why }. { $remedy }
+protect-verdict = { $verdict ->
+        [whole] Verdict : Docker est entièrement protégé.
+       *[partly] Verdict : Docker n’est protégé qu’en partie.
+    }
+protect-step = { $number }. Sur { $node } : { $command }
+done-protect-docker = Le cluster exécute désormais Docker.
 protect-skipped = { $path } n’est pas protégé. { $why }
 protect-left = { $kind ->
         [data] sfha ne réplique ni un disque entier ni un dossier système : { $names }. Fournissez-le sur les autres serveurs, où ses conteneurs l’attendent, puis utilisez --exclude.
         [excluded] Chaque nœud garde ses propres fichiers dans : { $names }. Un conteneur attend si son dossier y est vide.
         [read-only] Ces chemins, seulement lus, ne sont pas répliqués. Copiez-les sur les autres serveurs : { $names }.
         [device] Les autres serveurs doivent aussi avoir ces périphériques : { $names }.
+        [library] Les partages, les disques et les gros dossiers ne sont pas répliqués : { $names }. Sur un serveur où l’un d’eux manque, seuls ses conteneurs attendent. Pour répliquer un gros dossier, utilisez --include.
+        [project-folder] Les conteneurs de ces projets basculent, mais pas leurs fichiers Compose : { $names }.
+        [temporary] Ces conteneurs ponctuels s’arrêtent au redémarrage de Docker, et ne sont pas relancés : { $names }.
         [docker-socket] Ce qu’un conteneur crée par le socket de Docker ne bascule pas : { $names }.
         [project] Ces projets ne basculent pas : { $names }.
         [container] Ces conteneurs, hors de tout projet, ne basculent pas : { $names }.
@@ -3980,6 +4018,10 @@ concern-releasing = { $name } a été retiré, mais ses données ne sont pas enc
 releasing-failed = Sur { $node } : { $problem }. Le cluster continue d’essayer.
 done-resumed = Le projet tourne désormais sur { $node } sans sfha, avec ses propres règles de redémarrage.
 released-anonymous = Les fichiers d’un volume anonyme sont dans le volume Docker { $name } ({ $folder }). Le fichier Compose ne le nomme pas : un nouveau conteneur démarrerait sans eux. Avant « docker compose down » ou un démarrage sur un autre nœud, déclarez-le dans ce fichier avec le nom { $name } (clé « name »), et montez-le à la place du volume anonyme.
+released-docker = Docker exécute de nouveau ses conteneurs sans sfha, sur { $node ->
+        [no-value] son dernier primaire
+       *[other] { $node }
+    }. Les autres nœuds ont retrouvé leur propre Docker.
 released-start = L’application est arrêtée. Pour la démarrer sans sfha, tapez sur { $node ->
         [no-value] son dernier primaire
        *[other] { $node }

@@ -6,6 +6,7 @@ pub mod child;
 pub mod compose;
 pub(crate) mod describe;
 pub mod disk;
+pub mod dockerd;
 pub mod driver;
 pub mod fencing;
 pub mod keeper;

@@ -7,6 +7,7 @@ mod connections;
 pub mod control_socket;
 pub mod daemon;
 mod device_requests;
+mod docker_nodes;
 #[cfg(test)]
 mod documented_limits;
 mod endpoint_requests;

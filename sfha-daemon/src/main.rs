@@ -15,7 +15,7 @@ use clap::{Parser, Subcommand};
 use sd_notify::NotifyState;
 use serde::Serialize;
 use sfha_daemon::actuators::services::{self, Kept};
-use sfha_daemon::actuators::{compose, driver};
+use sfha_daemon::actuators::{compose, dockerd, driver};
 use sfha_daemon::clock;
 use sfha_daemon::control::control_socket;
 use sfha_daemon::control::daemon::Daemon;
@@ -77,6 +77,9 @@ enum Action {
     Hosts,
     /// Run or end the containers of a Compose project (the commands of sfha-compose@.service).
     Compose { step: compose::Step, unit: String },
+    /// Run or end Docker as a service (the commands of sfha-docker.service and sfha-docker-end@.service).
+    #[command(subcommand)]
+    DockerService(dockerd::Step),
     /// Call the built-in driver of a unit of PostgreSQL or Redis.
     Driver { verb: sfha_drivers::Verb, unit: String },
     /// Keep this node's copy of the files of a service (the command of sfha-volume@.service).
@@ -122,6 +125,11 @@ enum Action {
 }
 
 fn main() -> ExitCode {
+    if let [program, arguments @ ..] = Vec::from_iter(std::env::args_os()).as_slice()
+        && std::path::Path::new(program).ends_with(dockerd::RUNTIME)
+    {
+        return dockerd::stand_in_for_runtime(arguments);
+    }
     // SAFETY: no other thread runs yet.
     unsafe { sfha_daemon::io::wireguard::forbid_programs() };
     limit_heap();
@@ -152,6 +160,7 @@ fn main() -> ExitCode {
         }),
         Some(Action::Hosts) => hosts_file::update(&Paths::system()).map_err(Into::into),
         Some(Action::Compose { step, unit }) => run(compose::execute(step, &unit)),
+        Some(Action::DockerService(step)) => run(dockerd::execute(step)),
         Some(Action::Driver { verb, unit }) => return call_driver(verb, &unit),
         Some(Action::RedisPort { unit }) => sfha_drivers::print_redis_port(&unit),
         Some(Action::Volume { name }) => disable_dumps().and_then(|()| sfha_drivers::volume::serve(&name)),

@@ -8,6 +8,7 @@ pub const V0_2: &str = "0.2.0";
 pub const V0_3: &str = "0.3.0";
 pub const V0_4: &str = "0.4.0";
 pub const V0_5: &str = "0.5.0";
+pub const V0_6: &str = "0.6.0";
 
 /// A release, known by the newest format of the state that it reads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -18,14 +19,16 @@ impl Release {
     pub const FIRST: Self = Self(1);
     /// The oldest release that runs beside this one.
     pub const PREVIOUS: Self = Self(5);
-    pub const CURRENT: Self = Self(5);
+    /// The first release that has the service `docker`.
+    pub const WITH_DOCKER: Self = Self(6);
+    pub const CURRENT: Self = Self(6);
 
     #[must_use]
     pub const fn of_format(format: u32) -> Self {
         Self(format)
     }
 
-    /// The release of a program with this version. Up to 0.5.0, the format is the second number.
+    /// The release of a program with this version. Up to 0.6.0, the format is the second number.
     #[must_use]
     pub fn of_program(version: &str) -> Self {
         let minor = version.strip_prefix("0.").and_then(|rest| rest.split('.').next()?.parse().ok());

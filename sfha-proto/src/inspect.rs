@@ -88,7 +88,7 @@ pub struct Inspected {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Container {
-    /// Its service in the project.
+    /// Its service in the project, or its name in the service `docker`.
     pub service: String,
     pub image: String,
     pub state: ContainerState,

@@ -1,10 +1,11 @@
-//! `sfha protect`: the Compose projects of one node become replicated services of one group.
+//! `sfha protect`: Docker becomes a replicated service, or each Compose project of one node does.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::Failure;
 use crate::code::codes;
+use crate::readiness::NotReady;
 use crate::volume::FolderUsers;
 
 /// Parameters of `operation.protect`.
@@ -21,6 +22,12 @@ pub struct ProtectParams {
     pub size_bytes: Option<u64>,
     /// Folders that are not replicated: each node has its own.
     pub exclude: Vec<String>,
+    /// Protect Docker itself, as the service `docker`. That is the default if the cluster has this service.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub whole: bool,
+    /// Folders that the service `docker` replicates whatever their size, also if no container mounts them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub include: Vec<String>,
     pub dry_run: bool,
 }
 
@@ -49,6 +56,45 @@ pub struct ProtectPlan {
     /// services can return to different moments.
     #[serde(default)]
     pub shared_networks: Vec<SharedNetwork>,
+    /// Only for the service `docker`; `null` for single projects.
+    #[serde(default)]
+    #[schemars(extend("since" = crate::compat::V0_6))]
+    pub verdict: Option<ProtectVerdict>,
+    /// What the other nodes lack for some containers of the service `docker`.
+    #[serde(default)]
+    #[schemars(extend("since" = crate::compat::V0_6))]
+    pub not_ready: Vec<NotReady>,
+    /// The commands that are left to the operator, in their order.
+    #[serde(default)]
+    #[schemars(extend("since" = crate::compat::V0_6))]
+    pub steps: Vec<OperatorStep>,
+}
+
+impl ProtectPlan {
+    /// Why nothing can be protected, if that is the verdict.
+    #[must_use]
+    pub fn refusal(&self) -> Option<&Failure> {
+        self.skipped.first().filter(|_| self.verdict == Some(ProtectVerdict::Refused)).map(|it| &it.error)
+    }
+}
+
+codes! {
+    /// How much of a server its plan protects.
+    ProtectVerdict {
+        /// Each container runs on another node, with all that it has written.
+        Whole = "whole",
+        /// Something stays behind, or another node lacks it.
+        Partly = "partly",
+        /// Nothing can be protected. `skipped` has the reason.
+        Refused = "refused",
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct OperatorStep {
+    /// The node on which to type it, as root.
+    pub node: String,
+    pub command: String,
 }
 
 /// A Docker network of several projects whose files are in different volumes.
@@ -110,6 +156,12 @@ codes! {
         Excluded = "excluded",
         /// A file or folder that a project only reads. Each node needs its own copy.
         ReadOnly = "read-only",
+        /// A share, a disk or a large folder that stays outside the service `docker`.
+        Library = "library",
+        /// The folder of a Compose project whose containers the service `docker` has, but not its Compose file.
+        ProjectFolder = "project-folder",
+        /// A container that Docker deletes when it stops, as after `docker run --rm`.
+        Temporary = "temporary",
         Device = "device",
         /// A project mounts Docker's socket. Whatever its containers create through the socket stays on this node.
         DockerSocket = "docker-socket",

@@ -99,6 +99,10 @@ codes! {
         NoAddress = "no-address",
         /// Its Docker would not find a volume in that replicated folder.
         OtherDockerRoot = "other-docker-root",
+        /// Its Docker is older than the release in `name`, which has written the data of the service `docker`.
+        OldDocker = "old-docker",
+        /// That setting of its Docker differs from the holder's.
+        OtherDockerSetting = "other-docker-setting",
         /// The project in another folder has the same name, and Compose would replace its containers.
         NameTaken = "name-taken",
         /// The named volumes and folders of the project would stay on the node that runs it.

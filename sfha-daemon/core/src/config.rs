@@ -2,6 +2,7 @@
 
 pub mod alerts;
 pub mod compose;
+pub mod docker;
 pub mod fencing_settings;
 pub mod ocf;
 pub mod placeholders;

@@ -37,6 +37,7 @@ pub mod absence;
 pub mod bootstrap_secret;
 pub mod command;
 pub mod device;
+mod docker;
 pub mod fencing_command;
 pub mod fencing_state;
 pub mod in_sync;
@@ -329,7 +330,7 @@ impl ClusterState {
     #[must_use]
     pub fn new(cluster: &str, profile: &str, mesh: Option<MeshSettings>, first: Node) -> Self {
         Self {
-            format: Release::CURRENT.format(),
+            format: Release::PREVIOUS.format(),
             epoch: 0,
             version: 1,
             begun: 1,

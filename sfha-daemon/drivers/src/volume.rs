@@ -23,6 +23,7 @@ mod device;
 mod digest;
 mod direct;
 mod disk;
+pub mod dockerd;
 mod feed;
 mod folders;
 mod follower;
@@ -68,5 +69,6 @@ pub use project::{RESTORE_MARK, note_project_again};
 pub use protocol::{Destination, Order, Precopied, RELAY, Request, Source, Survey, Unfit, socket};
 pub use release::hand_back;
 pub use server::serve;
+pub use tree::is_larger;
 
 pub use crate::plan::volume::memory::Settings;

@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::io;
 use std::os::unix::fs::MetadataExt as _;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use sfha_core::config::ServiceKind;
@@ -28,7 +28,7 @@ use tokio::time::Instant;
 use tracing::warn;
 
 use crate::error::describe;
-use crate::io::cgroups;
+use crate::io::cgroups::{self, is_populated};
 use crate::io::docker::{self, Container};
 use crate::io::ownership::writable_by_others;
 use crate::io::systemd::Systemd;
@@ -68,12 +68,16 @@ mod version;
 mod watched;
 mod yaml;
 
+pub use absence::Looks;
 pub use absence::{Books, Shared};
+pub(crate) use absence::{Content, Look, Medium, Sight};
 pub use data::Data;
+pub(crate) use data::may_hold_data;
 use inputs::Inputs;
 pub(crate) use inputs::{content, variables};
 pub use keeper::remove_keepers;
 use model::{Model, Unread};
+pub(crate) use mounts::{Storage, on_host, resolved, storage_of};
 use namesakes::Namesakes;
 pub use notes::follow_maintenance;
 use notes::{Note, Settings};
@@ -102,14 +106,6 @@ fn file_in_volume(stem: &str, name: &str, files: &Files) -> Option<PathBuf> {
 /// Where a replicated project has its [`Record`].
 fn record_file(name: &str, files: &Files) -> Option<PathBuf> {
     file_in_volume("sfha-containers", name, files)
-}
-
-/// Only the kernel proves that a control group has no process: the group is empty, or has been removed.
-fn is_populated(group: &Path) -> bool {
-    match fs::read_to_string(group.join("cgroup.events")) {
-        Ok(events) => !events.lines().any(|line| line == "populated 0"),
-        Err(error) => !cgroups::is_removed(&error),
-    }
 }
 
 /// Differs between nodes, and after each boot.

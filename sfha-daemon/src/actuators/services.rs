@@ -31,7 +31,7 @@ use tracing::{info, warn};
 
 use crate::actuators::compose::Project;
 use crate::actuators::driver::Driver;
-use crate::actuators::ocf;
+use crate::actuators::{dockerd, ocf};
 use crate::clock;
 use crate::error::describe;
 use crate::io::systemd::{Systemd, SystemdError, until_answered};
@@ -61,7 +61,7 @@ const FIRST_KILLABLE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// Longest time between two checks of whether the guard can end a service.
 const KILLABLE_CHECK_INTERVAL: Duration = Duration::from_secs(15);
 
-/// How soon the lease of a Compose project covers a container that the project's unit has adopted.
+/// How soon a lease covers a container that the unit of its service has found in another control group.
 const ADOPTION_INTERVAL: Duration = Duration::from_millis(250);
 
 /// How long a start waits for its unit to be in [`OrderedUnits`].
@@ -324,7 +324,7 @@ impl Task {
         }
         match ServiceKind::of(&service.unit) {
             ServiceKind::Ocf(agent) => ocf::provide(&self.systemd, &self.kept.ocf_folder(), agent).await,
-            ServiceKind::Systemd | ServiceKind::Compose(_) => {}
+            ServiceKind::Systemd | ServiceKind::Compose(_) | ServiceKind::Docker => {}
         }
         // A standby unit may go on without quorum. What the guard cannot end, or systemd does not describe, starts without
         // a lease, too.
@@ -429,8 +429,8 @@ impl Task {
         let may_run = match ServiceKind::of(&service.unit) {
             ServiceKind::Compose(location) => Project::at(location).probe().await,
             ServiceKind::Ocf(_) => ocf::probe(&self.systemd, &folder, &service.unit).await,
-            // The core probes no plain unit.
-            ServiceKind::Systemd => true,
+            // The core probes neither of these.
+            ServiceKind::Systemd | ServiceKind::Docker => true,
         };
         match (may_run, is_listed) {
             (true, true) => {}
@@ -445,7 +445,11 @@ impl Task {
     async fn watch_killable(&self, service: &Service) -> Infallible {
         let (mut reported, mut interval) = (None, FIRST_KILLABLE_CHECK_INTERVAL);
         let project = Project::of(&service.unit);
-        let adopted = || project.as_ref().map(Project::adopted_groups).unwrap_or_default();
+        let adopted = || match &project {
+            Some(project) => project.adopted_groups().iter().map(PathBuf::from).collect(),
+            None if service.is_docker() => dockerd::group_folders(),
+            None => Vec::new(),
+        };
         loop {
             let groups = adopted();
             // The start has just checked it.
@@ -481,7 +485,7 @@ impl Task {
             };
             tokio::select! {
                 () = clock::pause(interval) => {}
-                () = adoption, if project.is_some() => {}
+                () = adoption, if ServiceKind::of(&service.unit).has_containers() => {}
             }
             interval = KILLABLE_CHECK_INTERVAL.min(interval * 2);
         }

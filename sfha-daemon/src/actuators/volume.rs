@@ -141,6 +141,9 @@ impl<'a> Volume<'a> {
                 (Order::Rebuild { me, primary, generation, replace }, Duration::MAX)
             }
             (Step::Follow | Step::Rebuild, None) => return Answer::Failed(DriverProblem::NotConnected),
+            (Step::Release, _) if self.service.is_docker() && !is_primary => {
+                (Order::ReleaseReplica, Duration::MAX)
+            }
             (Step::Release, _) => (Order::Release, Duration::MAX),
         };
         self.order(order, limit, progress).await

@@ -1,5 +1,6 @@
-//! Keeps the core informed of this node's condition: its guard, its disk, its paths and its Compose projects.
+//! Keeps the core informed of this node's condition: its guard, its disk, its paths and its containers.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,6 +13,7 @@ use tokio::sync::watch;
 use tracing::info;
 
 use crate::actuators::compose::Findings;
+use crate::actuators::dockerd;
 use crate::actuators::services::Leases;
 use crate::background::latency::RoundTrips;
 use crate::clock;
@@ -31,6 +33,7 @@ const FULL_BYTES: u64 = 16 << 20;
 /// What other tasks find out about this node.
 pub(crate) struct Sources {
     pub projects: watch::Receiver<Findings>,
+    pub docker: watch::Receiver<dockerd::Findings>,
     pub proofs: watch::Receiver<super::proofs::Proofs>,
     pub uncovered: watch::Receiver<PublishedPorts>,
     pub round_trips: watch::Receiver<RoundTrips>,
@@ -39,15 +42,17 @@ pub(crate) struct Sources {
 
 /// `folder` has the state.
 pub(crate) async fn report(core: CoreHandle, leases: Leases, folder: PathBuf, sources: Sources) {
-    let Sources { mut projects, proofs, uncovered, round_trips, mesh } = sources;
+    let Sources { mut projects, docker, proofs, uncovered, round_trips, mesh } = sources;
     let (mut reported, mut without_guard) = (Condition::default(), 0_u32);
+    let mut of_projects = BTreeMap::new();
     for round in (0..DISK_ROUNDS).cycle() {
         // An operator may move a project right after its restart with a new version.
         let is_early = tokio::select! {
             () = clock::pause(INTERVAL) => false,
-            Ok(_) = projects.wait_for(|it| it.lacks != reported.lacks) => true,
+            Ok(_) = projects.wait_for(|it| it.lacks != of_projects) => true,
         };
         let Findings { lacks, local_data, missing_ties, reports, foreign } = projects.borrow().clone();
+        of_projects.clone_from(&lacks);
         for name in foreign {
             // An owner who starts a failed project has repaired it. What a failed stop has left is never confirmed here.
             let is_down = |it: &ServiceStatus| {
@@ -75,6 +80,8 @@ pub(crate) async fn report(core: CoreHandle, leases: Leases, folder: PathBuf, so
             with_owner,
             ..Condition::default()
         };
+        found.lacks.extend(docker.borrow().lacks.clone());
+        found.containers.extend(docker.borrow().containers.clone());
         if round == 0 {
             let folder = folder.clone();
             found.disk = tokio::task::spawn_blocking(move || disk_fault(&folder)).await.unwrap_or_default();

@@ -28,7 +28,7 @@ enum Cover {
     Project(String),
     /// A command that starts a unit. It does not tell for certain which containers are its own.
     Command(String),
-    /// An OCF agent for Docker, whose containers cannot be told from others.
+    /// Docker itself, or an OCF agent for it, whose containers cannot be told from others.
     All,
 }
 
@@ -55,6 +55,7 @@ async fn look(state: &ClusterState, systemd: &Systemd) -> anyhow::Result<Publish
         match ServiceKind::of(&service.unit) {
             ServiceKind::Compose(project) => covers.push(Cover::Project(project.folder)),
             ServiceKind::Ocf(agent) => covers.extend(agent.contains("docker").then_some(Cover::All)),
+            ServiceKind::Docker => covers.push(Cover::All),
             ServiceKind::Systemd => units.extend(service.units()),
         }
     }

@@ -15,7 +15,7 @@ use sfha_proto::volume::{FolderUsers, VolumePlan};
 use sfha_proto::{ErrorCode, Failure};
 
 use super::inspect_requests::{ask, last_holder};
-use super::{group, volume_requests};
+use super::{docker_nodes, group, volume_requests};
 use crate::actuators::compose::Project;
 use crate::actuators::ocf;
 use crate::lifecycle::runtime::Runtime;
@@ -88,6 +88,9 @@ pub async fn examine(
                 group::check(runtime, &next, name).await?;
             }
             check_new_service(runtime, service).await?;
+            if service.is_docker() {
+                docker_nodes::check(runtime, &next, name).await?;
+            }
         }
         volumes.extend(volume_requests::check_change(runtime, name, now, &next, survey.as_ref()).await?);
     }

@@ -64,7 +64,7 @@ pub async fn log(runtime: &Runtime, params: LogParams) -> Result<ServiceLog, Fai
 /// What a node does not answer is left out.
 pub async fn service(runtime: &Runtime, NameParams { name }: NameParams) -> Result<Inspected, Failure> {
     let service = find_service(runtime, &name)?;
-    let holder = ServiceKind::of(&service.unit).project().and(service.holder);
+    let holder = service.holder.filter(|_| ServiceKind::of(&service.unit).has_containers());
     let containers = async { ask(runtime, &holder?, Question::Containers(name.clone())).await.ok() };
     let (containers, last_failure) = tokio::join!(containers, last_failure(runtime, &name));
     Ok(Inspected { containers: containers.unwrap_or_default(), last_failure })

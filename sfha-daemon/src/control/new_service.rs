@@ -4,7 +4,7 @@
 use sfha_config::settings;
 use sfha_core::config::replicas::{Driver, Replicas};
 use sfha_core::config::resources::{HealthCheck, Service};
-use sfha_core::config::{compose, ocf};
+use sfha_core::config::{compose, docker, ocf};
 use sfha_core::refusal::invalid;
 use sfha_core::state::Node;
 use sfha_core::state::sharing::Limits;
@@ -94,6 +94,8 @@ impl Defaults {
             Err(refused("async-unit"))
         } else if let Some(folder) = folder {
             Self::of_project(folder, asked.exclude.as_deref().unwrap_or_default()).await
+        } else if params.unit == docker::TYPED {
+            Ok(Self::of_unit(docker::UNIT))
         } else if let Some(agent) = ocf::agent_name(&params.unit) {
             Self::of_agent(&params.name, agent).await
         } else {

@@ -1,5 +1,5 @@
 //! `operation.protect`: gathers facts, has them turned into a plan, examines its services as `service.add` would, and
-//! queues their additions. Only this file and `facts` do IO.
+//! queues their additions. Only this file, `facts` and `whole` do IO.
 
 mod address;
 mod facts;
@@ -9,6 +9,7 @@ mod projects;
 mod refusal;
 #[cfg(test)]
 mod tests;
+mod whole;
 
 use sfha_core::state::operation::{Addition, Task};
 use sfha_core::{Command, operation};
@@ -22,6 +23,12 @@ use crate::lifecycle::runtime::Runtime;
 
 pub async fn run(runtime: &Runtime, wishes: ProtectParams) -> Result<ProtectPlan, Failure> {
     let state = runtime.core.state();
+    if wishes.whole || state.docker().is_some() {
+        return whole::run(runtime, &state, &wishes).await;
+    }
+    if let Some(folder) = wishes.include.first() {
+        return Err(sfha_core::refusal::invalid("include", folder, "include"));
+    }
     check_node(&state, runtime.node.me)?;
     let mut facts = facts::gather(runtime, &state, &wishes).await?;
     loop {

@@ -13,21 +13,31 @@ use crate::io::docker::{self, Container, Health, Phase};
 /// A cursor has a position for each, and has to fit into a request between nodes.
 const MAX_CONTAINERS: usize = 200;
 
-/// Sorted by service. `None` if Docker does not answer.
+/// Sorted by their titles. `None` if Docker does not answer.
 pub async fn of(unit: &str) -> Option<Vec<Container>> {
-    let Some(project) = ServiceKind::of(unit).project() else { return Some(Vec::new()) };
-    let mut all =
-        tokio::time::timeout(DOCKER_TIMEOUT, docker::containers(&project.folder)).await.ok()?.ok()?;
+    let read = async {
+        match ServiceKind::of(unit) {
+            ServiceKind::Compose(project) => docker::containers(&project.folder).await,
+            ServiceKind::Docker => docker::all_containers().await,
+            ServiceKind::Systemd | ServiceKind::Ocf(_) => Ok(Vec::new()),
+        }
+    };
+    let mut all = tokio::time::timeout(DOCKER_TIMEOUT, read).await.ok()?.ok()?;
     all.truncate(MAX_CONTAINERS);
-    all.sort_by(|a, b| (a.service(), a.number()).cmp(&(b.service(), b.number())));
+    all.sort_by(|a, b| (title(unit, a), a.number()).cmp(&(title(unit, b), b.number())));
     Some(all)
 }
 
-pub async fn described(unit: &str) -> Vec<inspect::Container> {
-    of(unit).await.iter().flatten().map(describe).collect()
+/// What the status calls a container of the service with that unit.
+pub fn title<'a>(unit: &str, container: &'a Container) -> &'a str {
+    if ServiceKind::of(unit) == ServiceKind::Docker { container.name() } else { container.service() }
 }
 
-fn describe(container: &Container) -> inspect::Container {
+pub async fn described(unit: &str) -> Vec<inspect::Container> {
+    of(unit).await.iter().flatten().map(|it| describe(unit, it)).collect()
+}
+
+fn describe(unit: &str, container: &Container) -> inspect::Container {
     let seen = &container.state;
     let state = match (&seen.status, container.health()) {
         (Phase::Created, _) => ContainerState::Starting,
@@ -40,7 +50,7 @@ fn describe(container: &Container) -> inspect::Container {
     };
     let group = cgroups::of_process(seen.pid);
     inspect::Container {
-        service: container.service().to_owned(),
+        service: title(unit, container).to_owned(),
         image: container.image_name().to_owned(),
         // Docker writes the year 1 for "never".
         started_at: seen.started_at.parse().ok().map(Timestamp::as_second).filter(|it| *it > 0),

@@ -104,8 +104,9 @@ pub async fn read(subject: &Subject, range: &Range) -> Result<ServiceLog> {
     for it in containers.iter().flatten() {
         let key: String = it.id.chars().take(12).collect();
         // Fails with the logging driver `none`.
-        let entries = container::read(it, range.start_of(&key)).await;
-        unread.extend(entries.is_err().then(|| it.service().to_owned()));
+        let title = containers::title(unit, it);
+        let entries = container::read(it, title, range.start_of(&key)).await;
+        unread.extend(entries.is_err().then(|| title.to_owned()));
         sources.insert(key, entries.unwrap_or_default());
     }
     unread.dedup();
@@ -127,6 +128,7 @@ fn helpers(Subject { name, service, .. }: &Subject) -> Vec<String> {
     let units = [
         service.volume().map(|_| volume::unit_of(name)),
         service.is_database().then(|| driver::unit_of(name)),
+        service.is_docker().then(|| crate::io::docker::UNIT.to_owned()),
         ServiceKind::of(&service.unit).agent().map(|_| ocf::monitor_unit(&service.unit)),
     ];
     units.into_iter().flatten().collect()

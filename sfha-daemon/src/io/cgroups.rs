@@ -19,6 +19,14 @@ pub fn is_removed(error: &io::Error) -> bool {
     matches!(error.raw_os_error(), Some(libc::ENOENT | libc::ENODEV))
 }
 
+/// Only the kernel proves that a control group has no process: the group is empty, or has been removed.
+pub fn is_populated(group: &Path) -> bool {
+    match fs::read_to_string(group.join("cgroup.events")) {
+        Ok(events) => !events.lines().any(|line| line == "populated 0"),
+        Err(error) => !is_removed(&error),
+    }
+}
+
 /// The control group of a process; `None` if it has ended.
 pub fn of_process(pid: u32) -> Option<String> {
     let groups = fs::read_to_string(format!("/proc/{pid}/cgroup")).ok()?;

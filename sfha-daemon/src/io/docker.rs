@@ -12,6 +12,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use sfha_drivers::volume::KEEPER_MARK;
+use sfha_drivers::volume::dockerd::roots;
 use sfha_proto::Secret;
 
 use self::http::{request, send, text};
@@ -116,6 +117,12 @@ pub struct HostConfig {
     restart_policy: RestartPolicy,
     #[serde(default)]
     port_bindings: Value,
+    #[serde(default)]
+    pub auto_remove: bool,
+    #[serde(default)]
+    devices: Value,
+    #[serde(default)]
+    device_requests: Value,
 }
 
 #[derive(Debug, Clone, Deserialize)]
@@ -132,6 +139,7 @@ struct Config {
     healthcheck: Value,
     shell: Option<Vec<String>>,
     stop_signal: Option<String>,
+    stop_timeout: Option<i64>,
     #[serde(default)]
     image: String,
     #[serde(default)]
@@ -142,6 +150,41 @@ struct Config {
 impl Container {
     pub fn label(&self, name: &str) -> &str {
         self.config.labels.get(name).map_or("", String::as_str)
+    }
+
+    pub fn name(&self) -> &str {
+        self.name.trim_start_matches('/')
+    }
+
+    /// Whether it is a job, as of `docker run --rm` or `compose run`, which is not started a second time.
+    pub fn is_one_off(&self) -> bool {
+        self.host_config.auto_remove || self.label("com.docker.compose.oneoff") == "True"
+    }
+
+    /// The paths of its devices on this node.
+    pub fn devices(&self) -> impl Iterator<Item = &str> {
+        let all = self.host_config.devices.as_array().into_iter().flatten();
+        all.filter_map(|it| it["PathOnHost"].as_str()).filter(|it| it.starts_with('/'))
+    }
+
+    /// Whether it asks for a card of NVIDIA, which Docker takes if no driver is named.
+    pub fn asks_for_gpu(&self) -> bool {
+        let mut all = self.host_config.device_requests.as_array().into_iter().flatten();
+        all.any(|it| it["Driver"] == "" || it["Driver"] == "nvidia")
+    }
+
+    /// The addresses to which its ports are limited.
+    pub fn published_addresses(&self) -> impl Iterator<Item = IpAddr> {
+        let ports = self.host_config.port_bindings.as_object().into_iter().flatten();
+        let addresses = ports.filter_map(|(_, it)| it.as_array()).flatten();
+        addresses
+            .filter_map(|it| it["HostIp"].as_str()?.parse().ok())
+            .filter(|it: &IpAddr| !it.is_unspecified())
+    }
+
+    /// How long Docker lets it take to stop, if it has a limit of its own.
+    pub fn stop_timeout(&self) -> Option<Duration> {
+        self.config.stop_timeout.map(|it| it.try_into().map_or(Duration::MAX, Duration::from_secs))
     }
 
     /// The name of its service in the project.
@@ -289,6 +332,9 @@ pub struct Listed {
     pub image_id: String,
     labels: std::collections::BTreeMap<String, String>,
     state: String,
+    /// A sentence that ends with the result of the health check.
+    #[serde(default)]
+    status: String,
     names: Option<Vec<String>>,
     ports: Option<Vec<Port>>,
 }
@@ -330,6 +376,14 @@ impl Listed {
 
     pub fn is_running(&self) -> bool {
         self.state == "running"
+    }
+
+    pub fn phase(&self) -> Phase {
+        serde_json::from_value(json!(self.state)).unwrap_or(Phase::Later)
+    }
+
+    pub fn is_unhealthy(&self) -> bool {
+        self.status.ends_with("(unhealthy)")
     }
 
     pub fn has_exited(&self) -> bool {
@@ -374,6 +428,17 @@ pub async fn list_of_running() -> io::Result<Vec<Listed>> {
     Ok(get("/containers/json").await?.unwrap_or_default())
 }
 
+/// Running or not, with or without a project.
+pub async fn all_containers() -> io::Result<Vec<Container>> {
+    inspected(list_of_all().await?).await
+}
+
+pub async fn list_of_all() -> io::Result<Vec<Listed>> {
+    get("/containers/json?all=1")
+        .await?
+        .ok_or_else(|| io::Error::other("Docker does not list its containers"))
+}
+
 async fn inspected(listed: Vec<Listed>) -> io::Result<Vec<Container>> {
     let mut all = Vec::new();
     for Listed { id, .. } in listed {
@@ -406,6 +471,13 @@ pub async fn ping() -> io::Result<()> {
 pub struct Info {
     cgroup_driver: String,
     pub docker_root_dir: String,
+    /// The storage driver.
+    #[serde(default)]
+    pub driver: String,
+    #[serde(default)]
+    pub live_restore_enabled: bool,
+    #[serde(default)]
+    swarm: Value,
     #[serde(default)]
     driver_status: Value,
     #[serde(default)]
@@ -419,6 +491,10 @@ pub struct Info {
 }
 
 impl Info {
+    pub fn is_in_swarm(&self) -> bool {
+        self.swarm["LocalNodeState"].as_str().is_some_and(|it| !["", "inactive"].contains(&it))
+    }
+
     /// Before Docker 29, there is no other way to the firewall.
     pub fn uses_iptables(&self) -> bool {
         self.firewall_backend["Driver"].as_str().is_none_or(|it| it.starts_with("iptables"))
@@ -445,13 +521,7 @@ impl Info {
 
     /// The folders in which Docker may store an image. `data-root` does not move the image store of containerd.
     pub fn image_folders(&self) -> Vec<String> {
-        let of_containerd = || {
-            let config = std::fs::read_to_string("/etc/containerd/config.toml").unwrap_or_default();
-            let mut general = config.lines().take_while(|line| !line.trim_start().starts_with('['));
-            let root =
-                general.find_map(|line| line.trim_start().strip_prefix("root")?.split(['"', '\'']).nth(1));
-            Some(root.unwrap_or("/var/lib/containerd").to_owned()).filter(|it| Path::new(it).exists())
-        };
+        let of_containerd = || roots().ok().map(|[_, it]| it).filter(|it| Path::new(it).exists());
         [self.docker_root_dir.clone()]
             .into_iter()
             .chain(self.uses_containerd_store().then(of_containerd).flatten())
@@ -529,6 +599,11 @@ pub async fn forbid_restarts(id: &str) -> io::Result<()> {
 /// Stops a container, and keeps Docker from starting it again. It is not removed.
 pub async fn stop(id: &str, limit: Duration) -> io::Result<()> {
     forbid_restarts(id).await?;
+    ask_to_stop(id, limit).await
+}
+
+/// Docker kills the container after its own grace period.
+pub async fn ask_to_stop(id: &str, limit: Duration) -> io::Result<()> {
     call(Method::POST, &format!("/containers/{id}/stop"), "", limit).await.map(drop)
 }
 

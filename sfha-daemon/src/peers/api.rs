@@ -303,7 +303,7 @@ impl Api {
     /// Adapts the cluster to a node before it counts: a distant one may never enter a ring with short timeouts.
     async fn prepare_for(&self, request: &JoinRequest) -> Result<(), Failure> {
         let state = self.core.state();
-        if Release::of_format(request.format).is_too_old() {
+        if Release::of_format(request.format) < state.needed_release() {
             return Err(ErrorCode::NodeOutdated.into());
         }
         if let Some(time) = request.round_trip_ms

@@ -19,7 +19,7 @@ use super::api::Request;
 use super::client::{self, Server};
 use super::limits::{MAX_BURST, REFILL_INTERVAL};
 use crate::actuators::compose::{Project, built_images};
-use crate::actuators::{driver, probes};
+use crate::actuators::{dockerd, driver, probes};
 use crate::inspect::log::{Range, Subject};
 use crate::inspect::{self, Task, addresses};
 use crate::io::docker::images::{self, Image};
@@ -50,6 +50,8 @@ pub enum Question {
     },
     /// The answer is whether the node's Docker lacks this image. A node whose Docker does not answer cannot tell.
     LacksImage(Box<Image>),
+    /// The answer is the [`Survey`](dockerd::Survey) of the node's Docker, for containers with these needs.
+    Docker(Box<dockerd::Needs>),
     /// The answer is the error of a health check with this target, if it fails.
     Check {
         /// A URL may hold a password.
@@ -112,6 +114,7 @@ impl Question {
                 );
             }
             Self::LacksImage(image) => return encoded(&matches!(images::find(&image).await, Ok(None))),
+            Self::Docker(needs) => return encoded(&dockerd::survey(&needs, state).await?),
             Self::Check { target, name, timeout_ms } => {
                 let old = name.and_then(|it| state.checks.get(&it));
                 let check = sfha_config::settings::with_target(old, target.reveal(), None)?;

@@ -29,7 +29,7 @@ const PACKAGE_FILES: [&str; 3] =
 const COROSYNC: [&str; 2] = ["/usr/sbin/corosync", "/usr/local/sbin/corosync"];
 
 /// Paths below [`PREFIX`] unless they are absolute, and their contents.
-pub(super) const TEXTS: [(&str, &str); 16] = [
+pub(super) const TEXTS: [(&str, &str); 21] = [
     ("lib/systemd/system/sfha.service", include_str!("../../../assets/systemd/sfha.service")),
     ("lib/systemd/system/sfha-wg.service", include_str!("../../../assets/systemd/sfha-wg.service")),
     ("lib/systemd/system/sfha-guard.service", include_str!("../../../assets/systemd/sfha-guard.service")),
@@ -42,6 +42,11 @@ pub(super) const TEXTS: [(&str, &str); 16] = [
         include_str!("../../../assets/systemd/sfha-compose@.service"),
     ),
     ("lib/systemd/system/sfha-folder@.service", include_str!("../../../assets/systemd/sfha-folder@.service")),
+    ("lib/systemd/system/sfha-docker.service", include_str!("../../../assets/systemd/sfha-docker.service")),
+    (
+        "lib/systemd/system/sfha-docker-end@.service",
+        include_str!("../../../assets/systemd/sfha-docker-end@.service"),
+    ),
     ("lib/systemd/system/sfha-volume@.service", include_str!("../../../assets/systemd/sfha-volume@.service")),
     ("lib/systemd/system/sfha-hosts.service", include_str!("../../../assets/systemd/sfha-hosts.service")),
     (
@@ -49,6 +54,18 @@ pub(super) const TEXTS: [(&str, &str); 16] = [
         include_str!("../../../assets/systemd/corosync.conf"),
     ),
     ("lib/systemd/system/docker.service.d/sfha.conf", include_str!("../../../assets/systemd/docker.conf")),
+    (
+        "lib/systemd/system/docker.service.d/sfha-gate.conf",
+        include_str!("../../../assets/systemd/docker-gate.conf"),
+    ),
+    (
+        "lib/systemd/system/containerd.service.d/sfha-gate.conf",
+        include_str!("../../../assets/systemd/docker-gate.conf"),
+    ),
+    (
+        "lib/systemd/system/docker.socket.d/sfha-gate.conf",
+        include_str!("../../../assets/systemd/docker-socket.conf"),
+    ),
     ("lib/systemd/system/sfha.slice.d/sfha.conf", include_str!("../../../assets/systemd/slices.conf")),
     ("lib/systemd/system/sfha-.slice.d/sfha.conf", include_str!("../../../assets/systemd/slices.conf")),
     ("lib/sysusers.d/sfha.conf", include_str!("../../../assets/systemd/sfha.sysusers")),
@@ -228,11 +245,8 @@ mod tests {
         let units: String = TEXTS.iter().map(|(_, text)| relocated(text)).collect();
         let commands = units.lines().filter_map(|line| line.strip_prefix("Exec")?.split(['=', ' ']).nth(1));
         let ours: Vec<PathBuf> = commands.filter(|path| path.contains("sfha")).map(PathBuf::from).collect();
-        assert_eq!(
-            ours,
-            ["sfhad", "sfhad", "sfha-wg", "sfha-guard", "sfhad", "sfhad", "sfhad", "sfhad", "sfhad"]
-                .map(program)
-        );
+        let expected = [&["sfhad"; 2][..], &["sfha-wg", "sfha-guard"], &["sfhad"; 7]].concat();
+        assert_eq!(ours, Vec::from_iter(expected.into_iter().map(program)));
     }
 
     #[test]

@@ -70,6 +70,8 @@ fn needs_repair(status: &ClusterStatus, resource: Readiness<'_>, found: &NotRead
         | Obstacle::LocalData
         | Obstacle::NoData
         | Obstacle::VolumeElsewhere
+        | Obstacle::OldDocker
+        | Obstacle::OtherDockerSetting
         | Obstacle::OtherSettings
         | Obstacle::TooFewNodes => true,
         // These obstacles have findings of their own.

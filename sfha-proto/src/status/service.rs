@@ -152,6 +152,8 @@ crate::code::codes! {
         NoData = "no-data",
         /// It waits for the image that has last written its files.
         NoImage = "no-image",
+        /// It writes to a folder that the service `docker` neither replicates nor excludes.
+        WritesOutside = "writes-outside",
     }
 }
 

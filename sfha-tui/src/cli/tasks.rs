@@ -272,6 +272,10 @@ pub struct ProtectArgs {
     pub size: Option<u64>,
     #[arg(long, value_name = t!("value-folders"), value_delimiter = ',', help = t!("arg-exclude"))]
     pub exclude: Vec<PathBuf>,
+    #[arg(long, conflicts_with = "folders", help = t!("arg-protect-whole"))]
+    pub whole: bool,
+    #[arg(long, value_name = t!("value-folders"), value_delimiter = ',', help = t!("arg-protect-include"))]
+    pub include: Vec<PathBuf>,
     #[arg(long, help = t!("arg-reload-dry-run"))]
     pub dry_run: bool,
 }

@@ -72,10 +72,14 @@ impl Job {
         match self {
             Self::PlanProtection(protection) => protection.plan(session).await,
             Self::Protect(protection) => protection.carry_out(session).await,
-            Self::ProtectServer(params) => match server::request(session, &params).await? {
-                plan if plan.operation.is_none() => Ok(words::server::plan(&plan)),
-                plan => server::follow(session, &plan).await,
-            },
+            Self::ProtectServer(params) => {
+                let plan = server::request(session, &params).await?;
+                match plan.refusal() {
+                    Some(refusal) => Err(refusal.clone().into()),
+                    None if plan.operation.is_none() => Ok(words::server::plan(&plan)),
+                    None => server::follow(session, &plan).await,
+                }
+            }
             Self::Drill(params) if params.dry_run => Ok(drill::plan(session, &params).await?.1),
             Self::Drill(params) => {
                 let (report, problem) = drill::run(session, &params).await?;

@@ -216,6 +216,9 @@ impl Releasing<'_> {
 fn how_to_start(service: &ServiceStatus) -> String {
     let editable = service.copies.iter().find(|it| it.volume.as_ref().is_some_and(|it| it.editable));
     let node = service.holder.as_ref().or(editable.map(|it| &it.node)).map_or("no-value", String::as_str);
+    if ServiceKind::of(&service.unit) == ServiceKind::Docker {
+        return t!("released-docker", node = node);
+    }
     // Debian 12 has no Compose plugin, only the separate program `docker-compose`.
     let has_plugin = ["/usr/libexec", "/usr/lib", "/usr/local/lib"]
         .iter()

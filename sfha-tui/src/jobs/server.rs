@@ -7,7 +7,7 @@ use sfha_proto::message::method;
 use sfha_proto::operation::{OperationStatus, OperationStep};
 use sfha_proto::protect::{ProtectParams, ProtectPlan};
 use sfha_proto::readiness::Obstacle;
-use sfha_proto::replication::CopyState;
+use sfha_proto::replication::{CopyState, CopyStatus};
 use sfha_proto::status::{ClusterStatus, Phase, ServiceState, ServiceStatus};
 
 use super::watch::{Look, STATUS_DELAY, Verdict};
@@ -38,13 +38,21 @@ pub async fn follow(session: &Session, plan: &ProtectPlan) -> Result<Vec<Sentenc
 
 /// Whether a service runs, and only an operator can provide what other nodes still lack for it.
 fn is_settled(service: &ServiceStatus) -> bool {
-    use Obstacle::{LocalData, NoData, NoDevice, NoGpu, NoPath, NoRuntime, OldCompose, TooFewProcessors};
+    use Obstacle::{
+        LocalData, NoAddress, NoData, NoDevice, NoGpu, NoPath, NoRuntime, OldCompose, OldDocker,
+        OtherDockerSetting, TooFewProcessors,
+    };
     let stays = |it: &Obstacle| {
         it.is_expected()
             || [LocalData, NoPath, NoData, OldCompose, TooFewProcessors, NoRuntime, NoGpu, NoDevice]
                 .contains(it)
+            || [NoAddress, OldDocker, OtherDockerSetting].contains(it)
     };
-    service.state == ServiceState::Active && service.not_ready.iter().all(|it| stays(&it.reason))
+    // A node only names its first obstacle, which may hide that its copy is not complete.
+    let is_copied = |it: &CopyStatus| it.state != CopyState::Rebuilding;
+    service.state == ServiceState::Active
+        && service.not_ready.iter().all(|it| stays(&it.reason))
+        && service.copies.iter().all(is_copied)
 }
 
 fn is_busy(service: &ServiceStatus) -> bool {
@@ -129,7 +137,12 @@ impl Watch<'_> {
             ));
         }
         let count = self.plan.services.iter().filter(|it| it.project.is_some()).count();
-        let mut lines = vec![(Tone::Plain, t!("done-protect", count = count))];
+        let done = if self.plan.verdict.is_some() {
+            t!("done-protect-docker")
+        } else {
+            t!("done-protect", count = count)
+        };
+        let mut lines = vec![(Tone::Plain, done)];
         lines.extend(
             words::readiness::hindered(status.readiness().filter(|it| self.has(it.name)))
                 .iter()

@@ -11,7 +11,10 @@ ln -s busybox bin/sh
 cat >www/cgi-bin/write <<'END'
 #!/bin/sh
 read -r container </etc/hostname
-echo "$QUERY_STRING" >>/data/writes && printf '\r\nwritten by %s' "$container"
+# The same container may have moved, so the time of its start counts, too.
+read -r first </proc/1/stat
+set -- $first
+echo "$QUERY_STRING" >>/data/writes && printf '\r\nwritten by %s' "$container ${22}"
 END
 chmod +x www/cgi-bin/write
 # serve NAME SECONDS: the stop takes that long, and notes its signal.

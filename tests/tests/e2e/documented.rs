@@ -44,6 +44,7 @@ const NOT_TYPED_HERE: &[(&str, &str)] = &[
     ("sfha service add job job.timer --with server", "likewise"),
     ("sfha service restart blog", "likewise"),
     ("sfha service remove blog", "likewise"),
+    ("sfha service remove docker", "needs Docker; tested in `life::docker`"),
     ("sfha volume list", "needs a volume; tested in `total_loss`"),
     ("sfha service stop git", "likewise"),
     ("sfha service start git", "likewise"),

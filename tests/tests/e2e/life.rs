@@ -4,6 +4,7 @@ use std::cell::Cell;
 use std::time::Instant;
 use std::{env, thread};
 
+use sfha_proto::status::WaitCause;
 use sfha_tests::cluster::{Cluster, MAX_WAIT, install_in};
 use sfha_tests::database::Writer;
 use sfha_tests::lab::{LabOptions, Node, PLAIN_FOLDER, wait_until};
@@ -11,6 +12,8 @@ use sfha_tests::server::ADDRESS;
 
 #[path = "life/client.rs"]
 mod client;
+#[path = "life/docker.rs"]
+mod docker;
 #[path = "life/machines.rs"]
 mod machines;
 
@@ -29,6 +32,8 @@ const COMPLAINTS: [&str; 6] = [
 /// Two servers and a witness.
 struct Life {
     cluster: Cluster,
+    /// The services that run the projects, that of `shop` first.
+    services: &'static [&'static str],
     client: Option<Client>,
     database: Option<Writer>,
     /// When the present step has made a node fail.
@@ -46,12 +51,16 @@ fn at_once(nodes: &[Node], work: impl Fn(&Node) + Sync) {
     thread::scope(|scope| nodes.iter().for_each(|node| drop(scope.spawn(|| work(node)))));
 }
 
+/// Takes nodes that have sfha, of which the first two run Docker.
+fn start_projects_and_join(cluster: &Cluster) {
+    run(cluster.node(0), include_str!("../../applications/life/install.sh"));
+    cluster.join(1, &cluster.init(0).unwrap().token).unwrap();
+    run(cluster.node(2), &format!("sfha join --witness {}", cluster.token(0).unwrap().token));
+}
+
 impl Life {
-    /// Takes nodes that have sfha, of which the first two run Docker.
     fn begin(cluster: Cluster) -> Self {
-        run(cluster.node(0), include_str!("../../applications/life/install.sh"));
-        cluster.join(1, &cluster.init(0).unwrap().token).unwrap();
-        run(cluster.node(2), &format!("sfha join --witness {}", cluster.token(0).unwrap().token));
+        start_projects_and_join(&cluster);
         run(cluster.node(0), "sfha protect --size 512M --yes");
         Self::of(cluster)
     }
@@ -59,7 +68,7 @@ impl Life {
     /// Takes a cluster whose projects are protected.
     fn of(cluster: Cluster) -> Self {
         let client = Some(Client::start(cluster.lab(), format!("{ADDRESS}:80").parse().unwrap()));
-        Self { cluster, client, database: None, failure: Cell::default() }
+        Self { cluster, services: &["shop", "clock"], client, database: None, failure: Cell::default() }
     }
 
     fn servers(&self) -> &[Node] {
@@ -79,7 +88,7 @@ impl Life {
     }
 
     fn holder(&self) -> &Node {
-        self.holder_of("shop").unwrap()
+        self.holder_of(self.services[0]).unwrap()
     }
 
     fn other(&self, server: &Node) -> &Node {
@@ -109,7 +118,7 @@ impl Life {
 
     /// Waits until the other server runs all that a server has held.
     fn is_taken_over_from(&self, server: &Node) {
-        let names = ["shop", "clock"].into_iter().chain(self.database.as_ref().map(|_| "db"));
+        let names = self.services.iter().copied().chain(self.database.as_ref().map(|_| "db"));
         let is_done =
             || names.clone().all(|name| self.holder_of(name).is_some_and(|it| it.index() != server.index()));
         wait_until("the takeover", 2 * MAX_WAIT, is_done)
@@ -124,11 +133,11 @@ impl Life {
         run(holder, "rm -f /srv/*/data/stops");
         shut_down(holder);
         self.is_taken_over_from(holder);
-        has_stopped_in_order(self.other(holder));
+        self.has_stopped_well(self.other(holder));
         holder.boot().unwrap();
     }
 
-    /// As on the signal of a UPS. The holder returns last, so the other server needs its last writes.
+    /// As on the signal of a UPS. The holder returns last. The other server waits for it if its own shutdown came first.
     fn shuts_down_as_a_whole(&self) {
         let holder = self.holder();
         let others = [self.other(holder).clone(), self.witness().clone()];
@@ -138,7 +147,43 @@ impl Life {
         self.cluster.wait_in_step(&[others[0].index(), 2], MAX_WAIT).unwrap();
         holder.boot().unwrap();
         run(self.witness(), "sfha status --wait 4m");
-        has_stopped_in_order(self.holder());
+        self.has_stopped_well(self.holder());
+    }
+
+    /// The copy is in sync, but the last writes do not reach it. It still knows that after its own boot.
+    fn shuts_down_while_its_copy_lags(&self) {
+        let holder = self.holder();
+        let others = [self.other(holder).clone(), self.witness().clone()];
+        let chain = "in { type filter hook input priority 0; }";
+        run(
+            &others[0],
+            &format!(
+                "nft 'add table ip lag; add chain ip lag {chain}; add rule ip lag in tcp sport 7777 drop'"
+            ),
+        );
+        self.answers();
+        shut_down(holder);
+        at_once(&others, shut_down);
+        at_once(&others, |node| _ = node.boot().unwrap());
+        let is_waiting = || {
+            let shop =
+                self.cluster.look(2).and_then(|it| it.services.into_iter().find(|it| it.name == "shop"));
+            shop.is_some_and(|it| {
+                it.is_in_sync(&others[0].name())
+                    && it.waits_for.is_some_and(|it| it.code == WaitCause::CopyAhead)
+            })
+        };
+        wait_until("the wait for the last writes", MAX_WAIT, is_waiting)
+            .unwrap_or_else(|it| panic!("{it}\n{}", run(self.witness(), "sfha status")));
+        holder.boot().unwrap();
+    }
+
+    /// The projects have stopped with their signal. They keep their order, unless Docker stops them all at once.
+    fn has_stopped_well(&self, holder: &Node) {
+        let sort = if self.services == ["docker"] { "sort" } else { "cat" };
+        let stops =
+            run(holder, &format!("cd /srv; head -n 2 shop/data/stops | {sort}; head -n 1 clock/data/stops"));
+        assert_eq!(stops, "app INT\ndb INT\nclock INT\n");
     }
 
     fn loses_the_power_of_its_holder(&self) {
@@ -204,12 +249,6 @@ fn shut_down(node: &Node) {
     assert!(!COMPLAINTS.iter().any(|it| console.contains(it)), "{}:\n{console}", node.name());
 }
 
-/// The projects have stopped as at `sfha service stop`: with their signal, and in their order.
-fn has_stopped_in_order(holder: &Node) {
-    let stops = run(holder, "cd /srv; head -n 2 shop/data/stops; head -n 1 clock/data/stops");
-    assert_eq!(stops, "app INT\ndb INT\nclock INT\n");
-}
-
 /// No unit has failed, and nothing has gone wrong at a boot or a shutdown.
 fn is_clean(node: &Node) {
     assert_eq!(run(node, "systemctl --failed --plain --no-legend"), "", "{}", node.name());
@@ -217,10 +256,9 @@ fn is_clean(node: &Node) {
     assert_eq!(run(node, &search), "", "{}", node.name());
 }
 
-#[test]
-#[ignore = "needs the lab"]
-fn projects_stop_in_order_at_a_shutdown_and_start_on_a_stale_docker() {
-    let cluster = Cluster::fresh(LabOptions::unique("life").with_volatile_disks()).unwrap();
+/// Three containers, of which the first two have Debian 12's Docker.
+fn with_docker(label: &str) -> Cluster {
+    let cluster = Cluster::fresh(LabOptions::unique(label).with_volatile_disks()).unwrap();
     for node in &cluster.lab().nodes()[..2] {
         ["docker.io", "docker-compose"].iter().for_each(|it| install_in(node, it).unwrap());
         node.write_file("/etc/docker/daemon.json", &format!(r#"{{"data-root": "{PLAIN_FOLDER}/docker"}}"#))
@@ -228,7 +266,21 @@ fn projects_stop_in_order_at_a_shutdown_and_start_on_a_stale_docker() {
         // systemctl fails on an init script whose links the lab has removed. The host may have another Docker.
         run(node, "rm -f /etc/init.d/docker /usr/local/bin/docker*; systemctl enable --now docker");
     }
-    let life = Life::begin(cluster);
+    cluster
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn a_copy_without_the_last_writes_waits_for_the_holder_after_a_shutdown_of_all() {
+    let life = Life::begin(with_docker("lagging"));
+    life.step("it is protected", |_| {});
+    life.step("a shutdown of all", Life::shuts_down_while_its_copy_lags);
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn projects_stop_in_order_at_a_shutdown_and_start_on_a_stale_docker() {
+    let life = Life::begin(with_docker("life"));
     life.step("it is protected", |_| {});
     // At the next boot, Docker takes longer to start than a project may take to stop.
     let slow = "[Service]\nExecStartPre=sh -c 'test -e /run/is-warm || sleep 25; touch /run/is-warm'\n";

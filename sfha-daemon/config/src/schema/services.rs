@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use sfha_core::config::resources::{
     Elsewhere, HealthCheck, MAX_SERVICE_TIMEOUT_MS, MIN_CUT_OFF_TIMEOUT_MS, Service,
 };
-use sfha_core::config::{ServiceKind, compose, ocf};
+use sfha_core::config::{ServiceKind, compose, docker, ocf};
 use sfha_proto::config::FindingCode;
 
 use super::common::{
@@ -45,6 +45,7 @@ impl Item {
             ServiceKind::Systemd => Runner::Systemd,
             ServiceKind::Ocf(_) => Runner::Ocf,
             ServiceKind::Compose(_) => Runner::Compose,
+            ServiceKind::Docker => Runner::Docker,
         };
         Self { name: name.to_owned(), runner, service, with_at: Vec::new(), check }
     }
@@ -61,10 +62,15 @@ enum Runner {
     Systemd,
     Ocf,
     Compose,
+    Docker,
 }
 
-const RUNNERS: &[(&str, Runner)] =
-    &[("systemd", Runner::Systemd), ("ocf", Runner::Ocf), ("compose", Runner::Compose)];
+const RUNNERS: &[(&str, Runner)] = &[
+    ("systemd", Runner::Systemd),
+    ("ocf", Runner::Ocf),
+    ("compose", Runner::Compose),
+    ("docker", Runner::Docker),
+];
 
 const ELSEWHERE: &[(&str, Elsewhere)] = &[("stop", Elsewhere::Stop), ("report", Elsewhere::Report)];
 
@@ -84,6 +90,15 @@ pub static KEYS: LazyLock<Table<Item>> = LazyLock::new(|| {
                 ),
                 Runner::Ocf => not_for("ocf", &["unit", "folder", "local_data", "exclude"], fields, reader),
                 Runner::Compose => not_for("compose", &["unit", "agent", "parameters"], fields, reader),
+                Runner::Docker => {
+                    it.service.unit = docker::UNIT.to_owned();
+                    not_for(
+                        "docker",
+                        &["unit", "agent", "parameters", "folder", "local_data"],
+                        fields,
+                        reader,
+                    )
+                }
             },
         ),
         Row::custom("unit", Kind::Unit)
@@ -109,7 +124,7 @@ pub static KEYS: LazyLock<Table<Item>> = LazyLock::new(|| {
         Row::field("local_data", flag(), |it| &mut it.service.local_data)
             .read_if(|it| it.runner == Runner::Compose),
         Row::field("exclude", list(replicas::folders), |it| &mut it.service.exclude)
-            .read_if(|it| it.runner == Runner::Compose),
+            .read_if(|it| matches!(it.runner, Runner::Compose | Runner::Docker)),
         Row::field("standby_unit", unit().optional(), |it| &mut it.service.standby_unit),
         Row::field(
             "replicas",

@@ -2,7 +2,7 @@
 
 use sfha_core::config::replicas::Driver;
 use sfha_core::config::resources::{HealthCheck, Service};
-use sfha_core::config::{compose, ocf};
+use sfha_core::config::{compose, docker, ocf};
 use sfha_core::unit;
 
 use super::checks::{parse_target, target_of, with_defaults};
@@ -20,6 +20,9 @@ pub fn expand(item: &Node) -> Option<Node> {
     pairs.retain(|(_, value)| value != at && !value.is_null());
     if let Some(folder) = text.strip_prefix(compose::PREFIX) {
         pairs.extend([pair("type", "compose"), pair("folder", folder)]);
+        name_driver(&mut pairs, pair("driver", &Driver::Volume.to_string()));
+    } else if text == docker::TYPED {
+        pairs.push(pair("type", "docker"));
         name_driver(&mut pairs, pair("driver", &Driver::Volume.to_string()));
     } else if text.starts_with(ocf::PREFIX) && !text.contains('@') {
         pairs.extend([pair("type", "ocf"), pair("agent", text)]);

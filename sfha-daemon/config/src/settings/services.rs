@@ -33,7 +33,7 @@ pub(super) fn read(service: &Service, check: Option<String>) -> ServiceSettings 
         standby_unit: replicas.is_none().then(|| service.standby_unit.clone().unwrap_or_default()),
         async_nodes: replicas.map(|it| it.async_nodes.clone()),
         local_data: is_project(service).then_some(service.local_data),
-        exclude: is_project(service).then(|| service.exclude.clone()),
+        exclude: ServiceKind::of(&service.unit).has_containers().then(|| service.exclude.clone()),
         folders: service.volume().map(|it| it.folders.clone()),
         size_bytes: service.volume().map(|it| it.size.0),
         max_lag_ms: replicas.map(|it| it.max_lag_ms),

@@ -15,6 +15,10 @@ fn they_stand_for_the_long_keys_with_the_defaults_of_the_command() {
             "unit: compose:/srv/a, replicas: {folders: /srv/a}",
             "type: compose, folder: /srv/a, replicas: {driver: volume, folders: /srv/a}",
         ),
+        (
+            "unit: 'docker:', replicas: {folders: /var/lib/docker}",
+            "type: docker, replicas: {driver: volume, folders: /var/lib/docker}",
+        ),
         ("unit: ocf:heartbeat:Dummy", "type: ocf, agent: heartbeat:Dummy"),
         ("unit: redis:default", "unit: redis-server, replicas: {driver: redis}"),
         (

@@ -215,7 +215,7 @@ impl Replicas {
             return Err(invalid("min_copies", &self.min_copies.to_string(), "min-copies"));
         }
         match self.driver {
-            Driver::Volume => self.volume.check(),
+            Driver::Volume => self.volume.check(&service.unit),
             _ if self.volume.is_default() => Ok(()),
             _ => Err(invalid("driver", &self.driver.to_string(), "driver-option")),
         }

@@ -1,6 +1,6 @@
 //! What runs a service. The state stores only the name of its unit, from which the kind follows.
 
-use super::{compose, ocf, replicas};
+use super::{compose, docker, ocf, replicas};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ServiceKind<'a> {
@@ -10,19 +10,28 @@ pub enum ServiceKind<'a> {
     Ocf(&'a str),
     /// A project of Docker Compose.
     Compose(compose::Location),
+    /// Docker with all its containers.
+    Docker,
 }
 
 impl<'a> ServiceKind<'a> {
     #[must_use]
     pub fn of(unit: &'a str) -> Self {
         let project = || compose::location_of(unit).map(Self::Compose);
-        ocf::agent_of(unit).map(Self::Ocf).or_else(project).unwrap_or(Self::Systemd)
+        let other = if unit == docker::UNIT { Self::Docker } else { Self::Systemd };
+        ocf::agent_of(unit).map(Self::Ocf).or_else(project).unwrap_or(other)
     }
 
     /// The OCF agent; `None` for any other kind.
     #[must_use]
     pub fn agent(self) -> Option<&'a str> {
         if let Self::Ocf(agent) = self { Some(agent) } else { None }
+    }
+
+    /// Whether sfha knows the containers of such a service.
+    #[must_use]
+    pub fn has_containers(&self) -> bool {
+        matches!(self, Self::Compose(_) | Self::Docker)
     }
 
     /// The Compose project; `None` for any other kind.
@@ -36,7 +45,7 @@ impl<'a> ServiceKind<'a> {
 #[must_use]
 pub fn is_probed(unit: &str) -> bool {
     match ServiceKind::of(unit) {
-        ServiceKind::Systemd => false,
+        ServiceKind::Systemd | ServiceKind::Docker => false,
         ServiceKind::Ocf(_) | ServiceKind::Compose(_) => true,
     }
 }
@@ -47,6 +56,7 @@ pub fn spelled(unit: &str, is_database: bool) -> String {
     match (ServiceKind::of(unit), replicas::postgresql_cluster(unit)) {
         (ServiceKind::Compose(project), _) => format!("{}{}", compose::PREFIX, project.folder),
         (ServiceKind::Ocf(agent), _) => format!("ocf:{agent}"),
+        (ServiceKind::Docker, _) => docker::TYPED.to_owned(),
         (_, Some((version, cluster))) if is_database => format!("postgresql:{version}/{cluster}"),
         _ => match replicas::redis_instance(unit).filter(|_| is_database) {
             Some("") => "redis:default".to_owned(),
@@ -65,6 +75,7 @@ mod tests {
         for (unit, is_database, typed) in [
             ("sfha-compose@srv.wiki.service", false, "compose:/srv/wiki"),
             ("ocf:heartbeat:Filesystem@fs.service", false, "ocf:heartbeat:Filesystem"),
+            ("sfha-docker.service", false, "docker:"),
             ("postgresql@15-main.service", true, "postgresql:15/main"),
             ("redis-server.service", true, "redis:default"),
             ("postgresql@15-main.service", false, "postgresql@15-main.service"),

@@ -7,6 +7,7 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 use sfha_proto::Failure;
 
+use super::docker;
 use crate::refusal::invalid;
 
 /// Has the images, and their mounts.
@@ -78,13 +79,17 @@ impl Volume {
         *self == Self::default()
     }
 
+    /// `unit` is that of the volume's service.
+    ///
     /// # Errors
     /// `invalid-parameter`
-    pub fn check(&self) -> Result<(), Failure> {
+    pub fn check(&self, unit: &str) -> Result<(), Failure> {
         if !(1..=MAX_FOLDERS).contains(&self.folders.len()) {
             return Err(invalid("folders", &self.folders.len().to_string(), "volume-folders"));
         }
-        if let Some(folder) = self.folders.iter().find(|it| !may_be_replicated(it)) {
+        let is_allowed =
+            |it: &str| may_be_replicated(it) || (unit, it) == (docker::UNIT, docker::DEFAULT_ROOT);
+        if let Some(folder) = self.folders.iter().find(|it| !is_allowed(it)) {
             return Err(invalid("folders", folder, "volume-folder"));
         }
         if !SIZE_RANGE.contains(&self.size.0) {
@@ -109,7 +114,9 @@ pub fn is_inside(path: &str, folders: &[String]) -> bool {
     folders.iter().any(|folder| Path::new(path).starts_with(folder))
 }
 
-pub(crate) fn may_be_replicated(folder: &str) -> bool {
+/// Whether a path is no folder of the system, and has none in it.
+#[must_use]
+pub fn may_be_replicated(folder: &str) -> bool {
     let is_name = |part: &str| !["", ".", ".."].contains(&part) && !part.contains(char::is_control);
     let overlaps =
         |other: &&str| Path::new(folder).starts_with(other) || Path::new(other).starts_with(folder);
@@ -189,7 +196,7 @@ mod tests {
         let reason = |folders: &[&str]| {
             let volume =
                 Volume { folders: folders.iter().map(|it| (*it).into()).collect(), ..Volume::default() };
-            volume.check().err().map(|failure| failure.details["reason"].clone())
+            volume.check("app.service").err().map(|failure| failure.details["reason"].clone())
         };
         assert_eq!(reason(&["/srv/a", "/srv/a b", "/etc/gitea", "/var/lib/docker/volumes/a/_data"]), None);
         assert_eq!(reason(&["/srv/a/b", "/srv/a-b", "/srv/a"]).unwrap(), "volume-nested");

@@ -7,7 +7,6 @@ use std::net::IpAddr;
 
 use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
-use sfha_proto::compat::Release;
 use sfha_proto::{ErrorCode, Failure};
 
 use crate::config::resources::{Configured, HealthCheck, Service, Vip};
@@ -253,7 +252,7 @@ impl ClusterState {
         self.tidy_last_runs();
         self.tidy_copies();
         self.tidy_suspensions();
-        self.format = Release::CURRENT.format();
+        self.format = self.needed_release().format();
         self.version += 1;
         Ok(())
     }

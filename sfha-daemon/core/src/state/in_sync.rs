@@ -198,7 +198,7 @@ impl ClusterState {
             return Err(invalid("size", &size.to_string(), "volume-shrinks"));
         }
         let volume = Volume { size, ..old.clone() };
-        volume.check()?;
+        volume.check(&self.services[name].unit)?;
         if let Some(replicas) = self.services.get_mut(name).and_then(|it| it.replicas.as_mut()) {
             replicas.volume = volume;
         }
@@ -267,6 +267,7 @@ impl ClusterState {
             }
         }
         volume::check_apart(self.services.values().flat_map(Service::replicated_folders))?;
+        self.check_docker()?;
         for (name, record) in new {
             self.last_primaries.remove(&name);
             self.set_record(&name, record);

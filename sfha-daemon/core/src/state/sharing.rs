@@ -106,7 +106,8 @@ impl Limits<'_> {
 }
 
 /// Drops the paths that lie inside another one. Each remaining folder takes the position of the first path in it.
-fn outermost(paths: &[String]) -> Vec<String> {
+#[must_use]
+pub fn outermost(paths: &[String]) -> Vec<String> {
     let around =
         |inner: &String| paths.iter().filter(|it| Path::new(inner).starts_with(it)).min_by_key(|it| it.len());
     let mut seen = BTreeSet::new();

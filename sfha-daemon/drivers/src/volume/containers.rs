@@ -58,11 +58,19 @@ impl Container {
         Some(limit.map_or_else(|| name.to_owned(), |limit| format!("{name}:{limit}")))
     }
 
-    /// Whether the container belongs to the Compose project of that unit.
+    /// Whether it is a job, as of `docker run --rm` or `compose run`, which is not started a second time.
+    pub fn is_one_off(&self) -> bool {
+        self.is_temporary || self.labels["com.docker.compose.oneoff"] == "True"
+    }
+
+    /// Whether the container belongs to the service of that unit.
     pub fn is_of(&self, unit: &str) -> bool {
         let own = self.labels["com.docker.compose.project.working_dir"].as_str();
         let real = |path: &str| Path::new(path).canonicalize().unwrap_or_else(|_| path.into());
-        ServiceKind::of(unit).project().zip(own).is_some_and(|(it, own)| real(own) == real(&it.folder))
+        match ServiceKind::of(unit) {
+            ServiceKind::Compose(project) => own.is_some_and(|own| real(own) == real(&project.folder)),
+            kind => kind == ServiceKind::Docker,
+        }
     }
 
     /// Whether the container has that folder, or a part of it, mounted in such a way that it would miss a
@@ -104,6 +112,12 @@ pub fn using(folder: &str) -> Result<Vec<Container>> {
 
 pub fn running() -> Result<Vec<Container>> {
     listed(&["ps", "--quiet"])
+}
+
+/// Also those that do not run: one may start at any time.
+pub fn ids_of_all() -> Result<Vec<String>> {
+    let all = || run(&["ps", "--quiet", "--all", "--no-trunc"], QUERY_TIMEOUT);
+    Ok(if is_docker_running() { all()?.lines().map(str::to_owned).collect() } else { Vec::new() })
 }
 
 /// The containers of Compose's services, running or not.

@@ -188,7 +188,8 @@ impl Writer<'_> {
         };
         let settings = self.settings();
         // Containers know their users by number, so the names on this host do not matter.
-        let is_of_containers = settings.is_project || settings.unit.starts_with(FOLDER_UNIT);
+        let is_of_containers =
+            settings.is_project || settings.is_docker() || settings.unit.starts_with(FOLDER_UNIT);
         settings.volume.folders.iter().filter(|_| !is_of_containers).filter_map(owner).collect()
     }
 }

@@ -232,7 +232,8 @@ impl Store {
     /// placeholder, and after a move with files that the service has left behind.
     pub fn restart_outdated_containers(&self) -> Result<()> {
         let remounted = std::mem::take(&mut self.memory().remounted);
-        for (folder, at) in remounted {
+        // Docker itself only starts once its folders are mounted.
+        for (folder, at) in remounted.into_iter().filter(|_| !self.settings().is_docker()) {
             let is_outdated = |it: &Container| {
                 it.mounts(folder.as_ref()) && it.started_at < at && !it.is_of(&self.settings().unit)
             };

@@ -138,6 +138,8 @@ pub enum Order {
         replace: bool,
     },
     Release,
+    /// As `Release`, for Docker on a node that is not the last primary, whatever its disk says.
+    ReleaseReplica,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -18,7 +18,8 @@ use super::precopy::{self, Mirrors, Purpose, Route};
 use super::reserve::{Space, is_full};
 use super::store::{Store, Writer, lock};
 use super::{
-    folders, image, inventory, open_files, parents, running, shelf, shield, sources, spool, survey, tree,
+    dockerd, folders, image, inventory, open_files, parents, running, shelf, shield, sources, spool, survey,
+    tree,
 };
 use crate::discard;
 use crate::plan::Reason;
@@ -60,6 +61,8 @@ pub fn hand_back() -> Result<String> {
         let folders = store.settings().volume.folders.join(", ");
         report.extend(store.state().newest().map(|it| format!("{name}: {folders}, as of {}", it.label())));
     }
+    // An earlier attempt may have been interrupted after it had put Docker's volume away.
+    dockerd::give_back()?;
     let unknown = system::names_in(HOME).into_iter().filter(|it| it.ends_with(".img"));
     if let Some(image) = unknown.min() {
         report.push(format!("the folders of {HOME}/{image} are unknown: mount it with `mount -o loop`, and copy from live/ or snapshots/"));
@@ -82,29 +85,34 @@ impl Store {
     }
 
     /// The folders that are left to copy, each with its place in the volume.
-    fn unreleased(&self) -> Vec<(String, PathBuf)> {
-        let left = self
-            .settings()
-            .volume
-            .folders
-            .into_iter()
-            .filter(|it| self.has_folder(it) && !self.is_released(it));
-        left.filter_map(|folder| Some((folder.clone(), folders::inside(&self.current()?, &folder)))).collect()
+    fn unreleased(&self) -> Result<Vec<(String, PathBuf)>> {
+        let (settings, ordered) = (self.settings(), self.memory().is_released_as_replica);
+        let is_replica = ordered.unwrap_or(self.state().live == Live::Unused);
+        // With Docker's data, this node would start all containers a second time.
+        let spared = if settings.is_docker() && is_replica { dockerd::roots()?.into() } else { Vec::new() };
+        let is_left = |it: &String| self.has_folder(it) && !self.is_released(it) && !spared.contains(it);
+        let left = settings.volume.folders.into_iter().filter(is_left);
+        Ok(left
+            .filter_map(|folder| Some((folder.clone(), folders::inside(&self.current()?, &folder))))
+            .collect())
     }
 
     /// Runs one pass of the precopy for a release. The image file keeps its room while the application runs, so there
     /// is no precopy if the disk would need that room.
     pub fn precopy_out(&self, mirrors: &mut Mirrors, meter: &Meter) -> Result<()> {
-        let (_hold, left) = (self.hold(self.state().newest()), self.unreleased());
-        if mirrors.is_empty()
-            && let Err(error) = self.remove_staged().and_then(|()| self.check_room(&left, 0))
-        {
-            eprintln!("the files are only copied once the application has stopped: {error:#}");
-            return Ok(());
-        }
-        precopy::catch_up(&self.stage(&left)?.1, mirrors, meter).map_err(|error| on_host(error, &left))?;
-        // Fail here, so that the application is not stopped for a release that cannot succeed.
-        self.check_users(&left)
+        let (_hold, left) = (self.hold(self.state().newest()), self.unreleased()?);
+        dockerd::without_mounts(&self.settings().unit, self.top(), || {
+            if mirrors.is_empty()
+                && let Err(error) = self.remove_staged().and_then(|()| self.check_room(&left, 0))
+            {
+                eprintln!("the files are only copied once the application has stopped: {error:#}");
+                return Ok(());
+            }
+            precopy::catch_up(&self.stage(&left)?.1, mirrors, meter)
+                .map_err(|error| on_host(error, &left))?;
+            // Fail here, so that the application is not stopped for a release that cannot succeed.
+            self.check_users(&left)
+        })
     }
 
     fn check_users(&self, left: &[(String, PathBuf)]) -> Result<()> {
@@ -142,10 +150,12 @@ impl Store {
     /// Fails if a release would fail. This changes nothing, and the application may still be running.
     pub fn check_release(&self) -> Result<()> {
         // Do not take the writer: that would wait for a running import, which the removal is meant to end.
-        let (_hold, left) = (self.hold(self.state().newest()), self.unreleased());
-        self.check_users(&left)?;
-        let space = Space::of(self.top())?;
-        self.check_room(&left, self.image.allocated().saturating_sub(space.size - space.free))
+        let (_hold, left) = (self.hold(self.state().newest()), self.unreleased()?);
+        dockerd::without_mounts(&self.settings().unit, self.top(), || {
+            self.check_users(&left)?;
+            let space = Space::of(self.top())?;
+            self.check_room(&left, self.image.allocated().saturating_sub(space.size - space.free))
+        })
     }
 
     /// Fails unless the host's disks have room for the plain folders. `freed` is the number of bytes that the image
@@ -175,7 +185,11 @@ impl Store {
         // Keep the mount open until after the reply. When it is closed, the kernel takes seconds to drop its
         // cache of many files.
         let mount = File::open(self.top())?;
-        Ok((self.put_away()?, mount))
+        let turns = self.put_away()?;
+        if self.settings().is_docker() {
+            dockerd::give_back()?;
+        }
+        Ok((turns, mount))
     }
 
     /// Unmounts the image file and keeps it under another name, or deletes it if it has no data. The returned guard
@@ -210,7 +224,7 @@ impl Writer<'_> {
         primary::seal(self)?;
         spool::discard(self)?;
         self.precopy.finish(Purpose::Release, |mirrors| {
-            let (_size, left, mirrors) = (lock(&self.allocated), self.unreleased(), std::mem::take(mirrors));
+            let (_size, left, mirrors) = (lock(&self.allocated), self.unreleased()?, std::mem::take(mirrors));
             if mirrors.is_empty() {
                 self.remove_staged()?;
                 self.image.trim();

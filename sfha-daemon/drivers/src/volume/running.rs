@@ -63,6 +63,8 @@ pub fn note(name: &str, unit: &str) -> Result<()> {
         |verb: &str, state: &str| system::systemctl(&[verb, "--", unit]).is_ok_and(|it| it.trim() == state);
     match ServiceKind::of(unit) {
         _ if unit.is_empty() => Ok(()),
+        // Docker's own folder has its record.
+        ServiceKind::Docker => Ok(()),
         ServiceKind::Compose(_) => Running::project(unit, containers::running()?).save(name),
         _ => {
             let (is_active, is_enabled) = (is("is-active", "active"), is("is-enabled", "enabled"));
@@ -76,6 +78,7 @@ pub fn note(name: &str, unit: &str) -> Result<()> {
 pub fn assume(name: &str, unit: &str) -> Result<()> {
     match ServiceKind::of(unit) {
         _ if unit.is_empty() || unit.starts_with(FOLDER_UNIT) || file(name).exists() => Ok(()),
+        ServiceKind::Docker => Ok(()),
         ServiceKind::Compose(_) => Running::project(unit, containers::of_compose()?).save(name),
         _ => Running::Unit { name: unit.into(), is_active: true, is_enabled: false }.save(name),
     }

@@ -14,6 +14,7 @@ use sfha_proto::replication::DriverProblem::{
 };
 use sfha_proto::volume::Release;
 
+use super::dockerd::LocalData;
 use super::follower::{self, Follower, Rebuilt};
 use super::image::{self, Image};
 use super::link::Link;
@@ -23,7 +24,7 @@ use super::protocol::{Order, Precopied, Request, Source, socket};
 use super::report::{position, problem};
 use super::sources::{self, Origins};
 use super::store::{Store, lock};
-use super::{digest, feed, folders, import, inventory, room, running, survey, upkeep};
+use super::{digest, dockerd, feed, folders, import, inventory, room, running, survey, upkeep};
 use crate::plan::volume::memory::Settings;
 use crate::plan::volume::state::Live;
 use crate::plan::volume::{cleanup, primary};
@@ -92,9 +93,9 @@ impl Server {
         let is_alone = || Arc::strong_count(self) == 2 && !self.precopy.is_wanted();
         let store = || lock(&self.store).clone().context(NotRunning);
         let outcome = match link.receive()? {
-            Request::Order(Order::Release, settings) => {
+            Request::Order(order @ (Order::Release | Order::ReleaseReplica), settings) => {
                 lock(&self.release).is_copying = true;
-                let outcome = self.carry_out(Order::Release, settings, &link);
+                let outcome = self.carry_out(order, settings, &link);
                 *lock(&self.release) =
                     Release { is_copying: false, problem: outcome.as_ref().err().map(problem) };
                 outcome
@@ -315,15 +316,22 @@ impl Server {
                 link.send(&Answer::Progress(percent)).unwrap_or_else(|error| log(&error));
             }
         };
+        let is_docker = settings.is_docker();
         let store = match (self.open(&order, settings)?, &order) {
             (None, Order::Seal { .. }) => return Ok(Answer::Done),
-            (None, Order::Release) => {
+            (None, Order::Release | Order::ReleaseReplica) => {
                 running::start_again(&self.name)?;
+                if is_docker {
+                    dockerd::give_back()?;
+                }
                 sources::forget(&self.name);
                 self.end(link, &Answer::Done)
             }
             (store, _) => store.context(NotRunning)?,
         };
+        // Files from another node must not take the place of those that this node's Docker still uses.
+        let receives = matches!(order, Order::Follow { .. } | Order::Rebuild { .. } | Order::Position { .. });
+        ensure!(!is_docker || !receives || dockerd::is_managed(), NotRunning);
         let is_open = store.state().live == Live::Open;
         let unfollowed = || {
             let mut follower = lock(&self.follower);
@@ -359,6 +367,14 @@ impl Server {
             Order::Start { import, is_primary } => {
                 if import.is_none() {
                     running::forget(&self.name);
+                }
+                if is_docker {
+                    let data = match (store.state().newest(), &import) {
+                        (Some(_), _) => LocalData::Replaced,
+                        (None, Some(_)) => LocalData::Source,
+                        (None, None) => LocalData::Own,
+                    };
+                    dockerd::take(&store.settings().volume.folders, data)?;
                 }
                 store.memory().unimported.clear();
                 primary::seal(&store.writer())?;
@@ -404,8 +420,9 @@ impl Server {
                     self.end(link, &Answer::Failed(Incomplete));
                 }
             }
-            Order::Release => {
+            Order::Release | Order::ReleaseReplica => {
                 let _role = unfollowed();
+                store.memory().is_released_as_replica = Some(matches!(order, Order::ReleaseReplica));
                 let _turns = with_progress(&progress, |meter| store.release(meter))?;
                 self.end(link, &Answer::Done);
             }

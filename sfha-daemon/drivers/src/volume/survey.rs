@@ -6,13 +6,14 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
+use sfha_core::config::docker;
 use sfha_proto::replication::DriverProblem::FolderInUse;
 use sfha_proto::volume::FolderUsers;
 
 use super::image::{self, Image};
 use super::protocol::{Survey, Unfit};
 use super::report::problem;
-use super::{containers, folders, inventory, mirror, open_files, parents, tree};
+use super::{containers, dockerd, folders, inventory, mirror, open_files, parents, tree};
 use crate::plan::volume::folder::{Content, must_be_left};
 use crate::plan::volume::state::Handle;
 
@@ -30,7 +31,7 @@ pub fn survey(name: &str, paths: &[String], unit: &str) -> Result<Survey, Unfit>
     let room = room - (image::length_for(room) - room);
     let mut survey = Survey { room, has_image: image.file.exists(), ..Survey::default() };
     for path in paths {
-        let mut examine = || {
+        let examine = || {
             folders::check(&image.top, path)?;
             let content = folders::content(path)?;
             let (bytes, files) = tree::measure(path.as_ref());
@@ -43,7 +44,7 @@ pub fn survey(name: &str, paths: &[String], unit: &str) -> Result<Survey, Unfit>
             survey.users.push(check_replaceable(path, unit)?);
             Ok(())
         };
-        examine().map_err(|error| unfit(error, Some(path)))?;
+        dockerd::without_mounts(unit, &image.top, examine).map_err(|error| unfit(error, Some(path)))?;
     }
     survey.users.retain(|it| !it.containers.is_empty() || !it.programs.is_empty());
     Ok(survey)
@@ -71,9 +72,15 @@ pub fn check_unshared(folder: &str, unit: &str) -> Result<()> {
 /// Lists the other containers and programs that use a folder. Fails if a program that sfha does not stop keeps a file
 /// open for writing.
 pub fn other_users(folder: &str, unit: &str) -> Result<FolderUsers> {
-    let (containers, mut handles) = (containers::using(folder)?, open_files::find(folder.as_ref()));
+    let is_docker = unit == docker::UNIT;
+    let containers = if is_docker { Vec::new() } else { containers::using(folder)? };
+    let mut handles = open_files::find(folder.as_ref());
     let units = [unit, "sfha.service"].into_iter().filter(|it| !it.is_empty()).map(|it| format!("/{it}"));
-    let groups = Vec::from_iter(units.chain(containers.iter().map(|it| it.id.clone())));
+    let mut groups = Vec::from_iter(units.chain(containers.iter().map(|it| it.id.clone())));
+    if is_docker {
+        groups.extend(["/docker.service", "/containerd.service"].map(str::to_owned));
+        groups.extend(containers::ids_of_all()?);
+    }
     handles.retain(|it| !it.is_of(&groups));
     open_files::wait_closed(&handles, WRITE_TIME)?;
     // Each file has been closed once. A program that has opened it again is no different from one that does so later.

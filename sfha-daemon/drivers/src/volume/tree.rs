@@ -70,6 +70,15 @@ fn size(path: &Path, found: &Metadata) -> u64 {
     if found.is_file() && stored < found.len() { stored.max(first_hole().unwrap_or(0)) } else { stored }
 }
 
+/// Whether a tree has more than `limit` bytes. This stops at the limit, so a whole disk of films takes no time.
+#[must_use]
+pub fn is_larger(root: &Path, limit: u64) -> bool {
+    let add = |sum: u64, (path, found): (PathBuf, Metadata)| {
+        Some(sum + size(&path, &found)).filter(|it| *it <= limit)
+    };
+    walk(root).flatten().try_fold(0, add).is_none()
+}
+
 pub fn bytes(root: &Path) -> u64 {
     measure(root).0
 }

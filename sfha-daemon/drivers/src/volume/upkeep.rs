@@ -9,7 +9,7 @@ use anyhow::Result;
 
 use super::reserve;
 use super::store::{Store, Writer};
-use super::{folders, room, shield};
+use super::{dockerd, folders, room, shield};
 use crate::plan::volume::memory::Chore;
 use crate::plan::volume::state::{Live, Snapshot};
 use crate::plan::volume::{cleanup, primary};
@@ -98,15 +98,17 @@ impl Writer<'_> {
         if matches!(state.live, Live::Open | Live::Editable) { self.note_own_parents() } else { Ok(()) }
     }
 
-    /// What decides whether this node is ready: which folders there are, and the files of a project.
+    /// What decides whether this node is ready: which folders there are, the files of a project, and the needs of Docker.
     fn outline(&self, snapshot: &Snapshot) -> impl PartialEq {
         let roots =
             self.settings().volume.folders.into_iter().map(|it| folders::inside(&self.path(snapshot), &it));
         let roots: Vec<_> = roots.filter(|it| it.exists()).collect();
-        let project =
-            roots.first().filter(|_| self.settings().is_project).and_then(|it| fs::read_dir(it).ok());
+        let is_described = self.settings().is_project || self.settings().is_docker();
+        let project = roots.first().filter(|_| is_described).and_then(|it| fs::read_dir(it).ok());
         let describes = |file: &fs::DirEntry| {
-            [".yaml", ".yml", ".env"].iter().any(|end| file.file_name().to_string_lossy().ends_with(end))
+            [".yaml", ".yml", ".env", dockerd::NEEDS]
+                .iter()
+                .any(|end| file.file_name().to_string_lossy().ends_with(end))
         };
         let files = project.into_iter().flatten().flatten().filter(describes);
         (

@@ -17,10 +17,11 @@ mod tests;
 
 pub use books::{Books, Shared};
 pub use places::{Places, Volume};
+pub use sight::{Look, Looks};
 
 /// What a place contains.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Content {
+pub enum Content {
     Nothing,
     /// At most empty folders, such as Docker makes.
     Bare,
@@ -32,7 +33,7 @@ enum Content {
 /// What a place lies on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-enum Medium {
+pub enum Medium {
     /// A file system of the system, which says nothing about another node.
     System,
     Memory,
@@ -42,9 +43,9 @@ enum Medium {
 
 /// Where a place is on this node.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-struct Site {
+pub struct Site {
     /// Its path without symbolic links.
-    real: String,
+    pub real: String,
     /// The innermost mount point at or above it, except `/`.
     mount: Option<String>,
     /// Tells this mount from earlier and later ones at that point.
@@ -53,12 +54,12 @@ struct Site {
 
 /// What this node finds at a place now.
 #[derive(Debug, Clone)]
-struct Sight {
-    content: Content,
-    medium: Medium,
-    site: Site,
+pub struct Sight {
+    pub content: Content,
+    pub medium: Medium,
+    pub site: Site,
     /// The owner says that the folder is meant to be as it is.
-    is_accepted: bool,
+    pub is_accepted: bool,
 }
 
 /// A place as it was on the node that has used it last. Of two, the greater one counts.

@@ -153,7 +153,7 @@ impl Book {
 pub async fn follow(book: &Mutex<Book>, changed: &watch::Sender<()>) -> Infallible {
     loop {
         let name = book.lock().await.record.project.clone();
-        if let Ok(mut changes) = events::changes(&name).await {
+        if let Ok(mut changes) = events::changes(Some(&name)).await {
             while book.lock().await.look().await.is_ok() {
                 changed.send_replace(());
                 if changes.next().await.is_err() {

@@ -102,7 +102,7 @@ pub struct HostMount {
     pub point: PathBuf,
     /// The type of its file system.
     pub kind: String,
-    device: String,
+    pub device: String,
     /// It is a replicated folder.
     pub is_of_volume: bool,
 }

@@ -8,6 +8,7 @@ use sfha_core::driver::{Answer, Context, Step};
 use sfha_core::timing::GUARD_MARGIN;
 use sfha_core::{ActionId, Event};
 use sfha_drivers::Verb;
+use sfha_guard::groups::matching;
 use sfha_proto::replication::DriverProblem;
 use sfha_proto::status::ResourceProblem;
 use tokio::time::timeout;
@@ -118,7 +119,7 @@ impl Task {
         let kill = async {
             let groups = self.groups(service).await?;
             self.leases.revoke(&self.name, &service.unit, groups.clone()).then_some(())?;
-            while !groups.iter().all(|it| processes::are_killed(it)) {
+            while !groups.iter().flat_map(|it| matching(it)).all(|it| processes::are_killed(&it)) {
                 tokio::time::sleep(GUARD_MARGIN).await;
             }
             warn!(service = self.name, "the service is killed, because its disk has stalled");

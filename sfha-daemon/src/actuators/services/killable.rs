@@ -6,6 +6,7 @@ use sfha_core::config::ServiceKind;
 
 use super::processes;
 use crate::actuators::compose::Project;
+use crate::actuators::dockerd;
 use crate::io::cgroups::{folder, root};
 use crate::io::systemd::{Part, Systemd, SystemdError};
 
@@ -68,8 +69,11 @@ pub async fn groups(systemd: &Systemd, unit: &str) -> Result<Result<Vec<PathBuf>
 
 fn folders(parts: &[Part]) -> Result<Vec<PathBuf>, Gap> {
     root().ok_or(Gap::Kernel)?;
-    let containers =
-        parts.first().and_then(|it| Project::of(&it.unit)).into_iter().flat_map(|it| it.group_folders());
+    let containers = match parts.first().map(|it| ServiceKind::of(&it.unit)) {
+        Some(ServiceKind::Compose(location)) => Vec::from_iter(Project::at(location).group_folders()),
+        Some(ServiceKind::Docker) => dockerd::group_folders(),
+        _ => Vec::new(),
+    };
     Ok(judge(parts)?.iter().filter_map(|group| folder(group)).chain(containers).collect())
 }
 
@@ -98,7 +102,7 @@ fn check(groups: &[PathBuf]) -> Result<(), Gap> {
 pub(super) fn is_client(part: &Part) -> bool {
     // At its start, such a podman is in the unit's own group for a moment.
     let keeps_inside = match ServiceKind::of(&part.unit) {
-        ServiceKind::Compose(_) => true,
+        ServiceKind::Compose(_) | ServiceKind::Docker => true,
         ServiceKind::Systemd | ServiceKind::Ocf(_) => part.commands.iter().any(|command| is_split(command)),
     };
     part.commands.iter().any(|command| runs_container(command))

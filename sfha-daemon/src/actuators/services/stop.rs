@@ -10,7 +10,7 @@ use tracing::{info, warn};
 use super::proof::{Evidence, StopProof};
 use super::{Kept, Started, killable, processes};
 use crate::actuators::compose::Project;
-use crate::actuators::ocf;
+use crate::actuators::{dockerd, ocf};
 use crate::error::describe;
 use crate::io::systemd::{Activity, DAEMON, Part, Snapshot, Systemd, SystemdError};
 
@@ -104,6 +104,11 @@ impl Stop<'_> {
             ServiceKind::Compose(location) => {
                 let was_started = !is(&before, Activity::Inactive);
                 if !Project::at(location).finish_stop(self.systemd, was_started, limit).await {
+                    return Err(self.remains(RemainsReason::Unknown));
+                }
+            }
+            ServiceKind::Docker => {
+                if !dockerd::finish_stop(self.systemd, limit).await {
                     return Err(self.remains(RemainsReason::Unknown));
                 }
             }

@@ -4,10 +4,10 @@ use sfha_core::agreement::placement::Constraints;
 use sfha_core::refusal::{invalid, not_found};
 use sfha_core::{ClusterState, Command};
 use sfha_proto::Failure;
+use sfha_proto::inspect::Found;
 use sfha_proto::protect::{PlannedVip, ProtectParams};
 use sfha_proto::status::{ClusterStatus, VipState};
 
-use super::facts::Facts;
 use crate::actuators::compose::Project;
 use crate::control::cluster_requests::vip_address;
 use crate::inspect::find::Taken;
@@ -17,7 +17,8 @@ const NEW_NAME: &str = "server";
 /// Returns the VIP, and the command that adds it if it is new.
 pub fn choose(
     state: &ClusterState,
-    Facts { status, found, .. }: &Facts,
+    status: &ClusterStatus,
+    found: &Found,
     wishes: &ProtectParams,
 ) -> Result<(PlannedVip, Option<Command>), Failure> {
     let usual = || usual(state, status).filter(|_| wishes.address.is_none());

@@ -61,7 +61,7 @@ pub fn plan<'a>(state: &ClusterState, facts: &'a Facts, wishes: &ProtectParams) 
     if projects.is_empty() {
         return Ok(Plan { shown, add_vip: None, services: Vec::new(), next: state.clone() });
     }
-    let (vip, add_vip) = address::choose(state, facts, wishes)?;
+    let (vip, add_vip) = address::choose(state, &facts.status, &facts.found, wishes)?;
     let next = add_vip.as_ref().map_or_else(|| Ok(state.clone()), |it| state.after(it))?;
     // Each refusal skips the projects that use its folder, or ends the planning. The others are planned without them.
     for Refusal { folder, failure } in &facts.refusals {

@@ -13,7 +13,7 @@ const SETTLING: SignedDuration = SignedDuration::from_millis(100);
 /// How many of the last lines are searched for a position, at each attempt.
 const SEARCHED: [Option<usize>; 3] = [Some(100), Some(10_000), None];
 
-pub async fn read(container: &Container, start: Start<'_>) -> io::Result<Vec<Entry>> {
+pub async fn read(container: &Container, title: &str, start: Start<'_>) -> io::Result<Vec<Entry>> {
     let settled = Timestamp::now() - SETTLING;
     let mut lines = match start {
         Start::Last { lines, until } => {
@@ -30,7 +30,7 @@ pub async fn read(container: &Container, start: Start<'_>) -> io::Result<Vec<Ent
     lines.sort_by_key(|(time, _)| *time);
     let entry = |(time, text): (Timestamp, _)| Entry {
         time,
-        program: container.service().to_owned(),
+        program: title.to_owned(),
         text,
         position: time.to_string(),
     };

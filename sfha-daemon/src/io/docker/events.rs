@@ -16,11 +16,11 @@ const HARMLESS_SIGNALS: [&str; 3] = ["1", "10", "12"];
 /// Tells when the containers of a project have changed.
 pub struct Changes<R>(R);
 
-/// Follows the containers of the project with that name.
-pub async fn changes(project: &str) -> io::Result<Changes<impl AsyncBufRead + Unpin + use<>>> {
+/// Follows the containers of the project with that name, or all containers.
+pub async fn changes(project: Option<&str>) -> io::Result<Changes<impl AsyncBufRead + Unpin + use<>>> {
     let events = ["create", "start", "die", "destroy", "pause", "unpause", "health_status"];
-    let filter =
-        json!({"type": ["container"], "label": [format!("{PROJECT_LABEL}={project}")], "event": events});
+    let labels = Vec::from_iter(project.map(|it| format!("{PROJECT_LABEL}={it}")));
+    let filter = json!({"type": ["container"], "label": labels, "event": events});
     let request = request(Method::GET, &format!("/events?filters={}", escaped(&filter.to_string())))?;
     let answer = tokio::time::timeout(ANSWER_TIMEOUT, send(request)).await??;
     Ok(Changes(reader(answer.ok_or(io::ErrorKind::NotFound)?)))
@@ -47,6 +47,15 @@ impl Container {
             .await?
             .iter()
             .any(stops))
+    }
+
+    /// Whether the container has ended with an error, although nobody has asked it to stop.
+    /// One that has ended with an earlier Docker does not count.
+    pub async fn has_crashed(&self) -> io::Result<bool> {
+        let ends = json!({"container": [self.id], "event": ["die"]});
+        Ok(self.state.exit_code != 0
+            && !self.was_asked_to_stop().await?
+            && !self.since_start(&ends).await?.is_empty())
     }
 
     /// Whether a prune has removed this container. `None` while that is not known: Docker reports a prune at its end.

@@ -134,7 +134,10 @@ impl Runtime {
         tasks.spawn(latency::follow(core.clone(), measured));
         let (listed, uncovered) = watch::channel(BTreeMap::new());
         tasks.spawn(crate::background::uncovered::follow(core.clone(), systemd.clone(), listed));
-        let sources = condition::Sources { projects, proofs, uncovered, round_trips, mesh: mesh.clone() };
+        let (seen, docker) = watch::channel(Default::default());
+        tasks.spawn(crate::actuators::dockerd::watch(core.watch_state(), core.watch_status(), seen));
+        let sources =
+            condition::Sources { projects, docker, proofs, uncovered, round_trips, mesh: mesh.clone() };
         tasks.spawn(condition::report(core.clone(), leases, node.paths.lib().to_owned(), sources));
         // Not one of the tasks that a shutdown aborts: it ends after the event loop's last event.
         tokio::spawn(follower.run(mesh, links.clone()));

@@ -21,19 +21,27 @@ pub async fn run(global: &Global, args: ProtectArgs) -> Result<(), Problem> {
         address: None,
         size_bytes: args.size,
         exclude: absolute(args.exclude),
+        whole: args.whole,
+        include: absolute(args.include),
         dry_run: args.dry_run || asks,
     };
     session.progress(Tone::Dim, t!("protect-looking"));
     let mut plan = server::request(session, &params).await?;
+    if let Some(refusal) = plan.refusal().filter(|_| !(args.dry_run && global.json)) {
+        return Err(refusal.clone().into());
+    }
     let lines = words::server::plan(&plan);
-    if args.dry_run || plan.services.is_empty() {
+    // The service `docker` may only have new libraries to exclude.
+    if args.dry_run || (plan.services.is_empty() && plan.verdict.is_none()) {
         plan.dry_run = args.dry_run;
         return show(global, &versioned(plan), |_, paint| paint.lines(&lines));
     }
     // With `--json`, the warnings are still printed, on the standard error.
     lines.into_iter().filter(|(tone, _)| !global.json || *tone >= Tone::Warn).for_each(note);
     if asks {
-        ask::confirm(global, &t!("ask-protect"))?;
+        if !plan.services.is_empty() {
+            ask::confirm(global, &t!("ask-protect"))?;
+        }
         // The operator has confirmed exactly these projects and this address, so the request names them.
         params.folders = plan.services.iter().filter_map(|it| it.project.clone()).collect();
         // The daemon refuses to exclude a folder that only a skipped project uses.

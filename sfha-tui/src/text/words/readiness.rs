@@ -50,6 +50,8 @@ pub fn why(reason: &Obstacle, name: Option<&str>) -> String {
         Obstacle::NoDevice => t!("lacks-device", name = visible(subject)),
         Obstacle::NoAddress => t!("lacks-address", name = visible(subject)),
         Obstacle::OtherDockerRoot => t!("lacks-other-docker-root", name = visible(subject)),
+        Obstacle::OldDocker => t!("lacks-new-docker", name = visible(subject)),
+        Obstacle::OtherDockerSetting => t!("lacks-docker-setting", name = visible(subject)),
         Obstacle::NameTaken => t!("lacks-name", name = subject),
         Obstacle::LocalData => t!("lacks-data", name = visible(subject)),
         Obstacle::NotInSync => t!("lacks-copy"),

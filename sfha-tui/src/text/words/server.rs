@@ -1,14 +1,15 @@
 //! The plan of `sfha protect`.
 
-use sfha_proto::protect::{LeftKind, PlannedService, ProtectPlan, SharedNetwork};
+use sfha_proto::protect::{LeftKind, PlannedService, ProtectPlan, ProtectVerdict, SharedNetwork};
 
-use super::{Sentence, Tone, copies};
+use super::{Sentence, Tone, copies, readiness};
 use crate::text::escape::visible;
 use crate::text::problem::Problem;
 use crate::text::{format, t};
 
 pub fn plan(plan: &ProtectPlan) -> Vec<Sentence> {
-    let mut lines = Vec::from_iter(summary(plan).into_iter().map(|text| (Tone::Plain, text)));
+    let summary = if plan.verdict.is_some() { summary_of_docker(plan) } else { summary(plan) };
+    let mut lines = Vec::from_iter(summary.into_iter().map(|text| (Tone::Plain, text)));
     for skipped in &plan.skipped {
         let Problem { message, next, .. } = skipped.error.clone().into();
         let why = Vec::from_iter([message].into_iter().chain(next)).join(" ");
@@ -19,7 +20,43 @@ pub fn plan(plan: &ProtectPlan) -> Vec<Sentence> {
     lines.extend(copies::folder_users(&plan.folder_users));
     lines.extend(shared_networks(&plan.shared_networks));
     lines.extend(plan.vip.iter().map(|_| (Tone::Warn, t!("plan-backups"))));
+    lines.extend(conclusion(plan));
     lines
+}
+
+fn summary_of_docker(plan: &ProtectPlan) -> Vec<String> {
+    let Some(service) = plan.services.first() else {
+        return Vec::from_iter(plan.refusal().is_none().then(|| t!("protect-docker-nothing")));
+    };
+    let (folders, data) = (visible(&service.folders.join(", ")), format::size(service.data_bytes));
+    let Some(vip) = &plan.vip else { return vec![t!("protect-docker-more", folders = folders, size = data)] };
+    let (name, address, kind) =
+        (vip.name.as_str(), vip.address.as_str(), if vip.new { "new" } else { "old" });
+    vec![
+        t!("protect-docker", node = plan.node.as_str(), vip = name, address = address, kind = kind),
+        t!("protect-docker-folders", folders = folders, size = data),
+        t!("protect-docker-volume", size = format::size(service.size_bytes), nodes = plan.nodes.join(", ")),
+    ]
+}
+
+/// What the other nodes lack, the verdict, and the commands that are left.
+fn conclusion(plan: &ProtectPlan) -> Vec<Sentence> {
+    let Some(verdict) = plan.verdict.as_ref().filter(|_| plan.refusal().is_none()) else { return Vec::new() };
+    let lacks = plan.not_ready.iter().map(|it| {
+        let (why, remedy) = (
+            readiness::why(&it.reason, it.name.as_deref()),
+            readiness::remedy(&it.reason, it.name.as_deref(), ""),
+        );
+        (Tone::Warn, t!("protect-docker-lacks", node = it.node.as_str(), why = why, remedy = remedy))
+    });
+    let tone = if *verdict == ProtectVerdict::Whole { Tone::Plain } else { Tone::Warn };
+    let steps = plan.steps.iter().zip(1_usize..).map(|(it, number)| {
+        (
+            Tone::Warn,
+            t!("protect-step", number = number, node = it.node.as_str(), command = visible(&it.command)),
+        )
+    });
+    lacks.chain([(tone, t!("protect-verdict", verdict = verdict.as_str()))]).chain(steps).collect()
 }
 
 /// Says that the volumes of projects that share a network can return to different moments.

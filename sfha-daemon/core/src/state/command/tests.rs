@@ -45,6 +45,33 @@ fn a_vip_needs_an_unused_host_address() {
 }
 
 #[test]
+fn docker_needs_its_volume_the_newer_format_and_no_project_beside_it() {
+    use crate::config::replicas::{Driver, Replicas};
+    use crate::config::resources::Service;
+    use crate::config::{compose, docker};
+
+    let add = |name: &str, unit: &str, folder: Option<&str>| {
+        let mut replicas = Replicas { source: Some("n1".into()), ..Replicas::new(Driver::Volume) };
+        replicas.volume.folders.extend(folder.map(str::to_owned));
+        let service = Service { replicas: folder.map(|_| Box::new(replicas)), ..Service::new(unit) };
+        Command::AddService { name: name.into(), service: Box::new(service), check: None }
+    };
+    let reason = |state: &ClusterState, command| state.after(&command).unwrap_err().details["reason"].clone();
+    let (mut state, root) = (cluster(), Some(docker::DEFAULT_ROOT));
+    state.nodes.extend([2, 3].map(|id| (id, Node::new(&format!("n{id}"), [10, 100, 0, id as u8].into()))));
+    assert_eq!(reason(&state, add("docker", docker::UNIT, None)), "docker-volume");
+    assert_eq!(reason(&state, add("other", "docker.service", root)), "volume-folder");
+
+    let project = || add("wiki", &compose::unit("/srv/wiki").unwrap(), None);
+    let (with_project, with_docker) =
+        (state.after(&project()).unwrap(), state.after(&add("docker", docker::UNIT, root)).unwrap());
+    assert_eq!(reason(&with_project, add("docker", docker::UNIT, root)), "docker-beside-project");
+    assert_eq!(reason(&with_docker, project()), "docker-beside-project");
+    let releasing = with_docker.after(&Command::RemoveService { name: "docker".into() }).unwrap();
+    assert_eq!([with_project, with_docker, releasing].map(|it| it.format), [5, 6, 6]);
+}
+
+#[test]
 fn the_ipv6_subnet_router_address_is_never_assigned() {
     let mut state = cluster();
     let mesh = MeshSettings {

@@ -36,7 +36,7 @@ impl ClusterState {
             }
         }
         for folder in &service.exclude {
-            if !folder.starts_with('/') || ServiceKind::of(&service.unit).project().is_none() {
+            if !folder.starts_with('/') || !ServiceKind::of(&service.unit).has_containers() {
                 return Err(invalid("exclude", folder, "exclude"));
             }
             if is_inside(folder, service.replicated_folders()) {

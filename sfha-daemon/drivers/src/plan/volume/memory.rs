@@ -24,6 +24,14 @@ pub struct Settings {
     pub unit: String,
 }
 
+impl Settings {
+    /// Whether the service is Docker itself.
+    #[must_use]
+    pub fn is_docker(&self) -> bool {
+        self.unit == sfha_core::config::docker::UNIT
+    }
+}
+
 /// A task that a volume does by itself.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Chore {
@@ -71,6 +79,8 @@ pub struct Memory {
     pub lacks_room: bool,
     /// Snapshots that are being sent, received or read.
     pub in_use: Vec<Snapshot>,
+    /// Whether the cluster has ordered the release of a replica, or of the last primary. `None` before that order.
+    pub is_released_as_replica: Option<bool>,
 }
 
 impl Memory {
@@ -95,6 +105,7 @@ impl Memory {
             hidden: Vec::new(),
             unimported: BTreeMap::new(),
             in_use,
+            is_released_as_replica: None,
         }
     }
 

@@ -39,10 +39,10 @@ pub fn job(wizard: &Wizard, dry_run: bool) -> Option<Job> {
         Job::ProtectServer(ProtectParams {
             folders: list(&wizard.text(Name::Folders)),
             with: wizard.value(Name::Address),
-            address: None,
             size_bytes: values::size(&wizard.text(Name::Size)).ok(),
             exclude: list(&wizard.text(Name::Exclude)),
             dry_run,
+            ..ProtectParams::default()
         })
     })
 }

@@ -1,0 +1,123 @@
+//! Stops Docker, and leaves the node as a reboot would. The next start may have data that another node has changed.
+
+use std::path::Path;
+use std::time::Duration;
+use std::{fs, io};
+
+use anyhow::{Context as _, Result, ensure};
+use futures_util::future::join_all;
+use nix::mount::{MntFlags, umount2};
+use sfha_drivers::volume::dockerd::{is_of_container, roots};
+use sfha_drivers::volume::mounts_of;
+use sfha_guard::groups::matching;
+use tokio::time::{Instant, sleep, timeout};
+use tracing::warn;
+
+use super::{KILL_TIME, OTHER_GROUPS, UNITS, group_folders};
+use crate::io::netlink::Netlink;
+use crate::io::systemd::Systemd;
+use crate::io::{cgroups, docker};
+
+const KILL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// What Docker and containerd know about containers that run. The sockets of plugins are beside these, and stay.
+const RUN_STATE: [&str; 4] = [
+    "/run/docker/netns",
+    "/run/docker/containerd",
+    "/run/docker/runtime-runc",
+    "/run/containerd/io.containerd.runtime.v2.task",
+];
+
+pub async fn end(patience: Duration) -> Result<()> {
+    let systemd = Systemd::default();
+    if timeout(patience, stop_gently(&systemd, patience)).await.is_err() {
+        warn!(seconds = patience.as_secs(), "Docker does not stop in time; it is killed with its containers");
+    }
+    kill().await?;
+    // systemd may be about to restart a unit that was killed.
+    stop_units(&systemd, KILL_TIME).await;
+    for unit in UNITS {
+        // This fails for a unit that is not loaded.
+        let _ = systemd.reset_failed(unit).await;
+    }
+    // Nothing runs any more, so the service may start elsewhere even if this fails.
+    if let Err(error) = tidy().await {
+        warn!(error = format!("{error:#}"), "cannot remove what Docker has left");
+    }
+    Ok(())
+}
+
+async fn stop_gently(systemd: &Systemd, limit: Duration) {
+    let is_active = systemd.active_state(docker::UNIT).await.is_ok_and(|it| it == "active");
+    if is_active && docker::info().await.is_ok_and(|it| it.live_restore_enabled) {
+        // Such a Docker would leave them running. Those that do not stop are killed.
+        let running = docker::list_of_running().await.unwrap_or_default();
+        join_all(running.iter().map(|it| docker::ask_to_stop(&it.id, limit))).await;
+    }
+    stop_units(systemd, limit).await;
+}
+
+async fn stop_units(systemd: &Systemd, limit: Duration) {
+    for unit in UNITS {
+        // A unit may not be installed. The control groups tell whether anything is left.
+        let _ = systemd.stop_out_of_order(unit, limit).await;
+    }
+}
+
+async fn kill() -> Result<()> {
+    let deadline = Instant::now() + KILL_TIME;
+    loop {
+        let all = group_folders().into_iter().flat_map(|it| matching(&it));
+        let left = Vec::from_iter(all.filter(|it| cgroups::is_populated(it)));
+        let Some(first) = left.first() else { return Ok(()) };
+        ensure!(Instant::now() < deadline, "processes are left in {}", first.display());
+        // This fails for a group that has gone meanwhile.
+        left.iter().for_each(|it| drop(fs::write(it.join("cgroup.kill"), "1")));
+        sleep(KILL_INTERVAL).await;
+    }
+}
+
+async fn tidy() -> Result<()> {
+    let points = || Vec::from_iter(mounts_of("/proc/self".as_ref()).into_iter().map(|it| it.point));
+    let is_run_state = |point: &Path| RUN_STATE.iter().any(|it| point.starts_with(it));
+    // In a folder that is still plain, a mount may be the operator's. The import then refuses that folder.
+    let mut replicated = Vec::from(roots()?);
+    replicated.retain(|root| points().iter().any(|it| it == Path::new(root)));
+    for point in points().iter().rev() {
+        if is_run_state(point) || replicated.iter().any(|root| is_of_container(point, root)) {
+            // This fails for a mount that has gone with the one below it.
+            let _ = umount2(point, MntFlags::MNT_DETACH | MntFlags::UMOUNT_NOFOLLOW);
+        }
+    }
+    ensure!(!points().iter().any(|it| is_run_state(it)), "the files of a container are still mounted");
+    for folder in RUN_STATE {
+        unless_absent(fs::remove_dir_all(folder)).context(folder)?;
+    }
+    unless_absent(fs::remove_file(OTHER_GROUPS))?;
+    // The bridge of a network that is removed on another node would keep its route, and hide a new network.
+    let netlink = Netlink::open_quiet()?;
+    for name in fs::read_dir("/sys/class/net")?.flatten().flat_map(|it| it.file_name().into_string()) {
+        if is_bridge_of_docker(&name) {
+            netlink.link_delete(&name).await?;
+        }
+    }
+    Ok(())
+}
+
+fn unless_absent(outcome: io::Result<()>) -> io::Result<()> {
+    outcome.or_else(|error| if error.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(error) })
+}
+
+fn is_bridge_of_docker(name: &str) -> bool {
+    let is_id = |id: &str| id.len() == 12 && id.chars().all(|it| it.is_ascii_hexdigit());
+    name == "docker0" || name.strip_prefix("br-").is_some_and(is_id)
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_bridges_of_the_operator_stay() {
+        let names = ["docker0", "br-0123456789ab", "br0", "br-lan", "br-guest-wlan-0", "vmbr0"];
+        assert_eq!(names.map(super::is_bridge_of_docker), [true, true, false, false, false, false]);
+    }
+}

@@ -1,0 +1,274 @@
+//! `sfhad docker-service run`: starts Docker and what ran on the last holder, and notes what runs for the next one.
+//!
+//! This process can be killed at any time. It stops nothing.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, ensure};
+use futures_util::StreamExt as _;
+use sd_notify::NotifyState;
+use sfha_drivers::volume::dockerd::{note_running, recall_running};
+use sfha_drivers::volume::is_docker_stopped;
+use sfha_proto::status::ContainerProblem;
+use tokio::time::{Instant, sleep, timeout};
+use tracing::{info, warn};
+
+use super::needs::replicated_folders;
+use super::readiness::Report;
+use super::tracker::{Doing, Tracker};
+use super::{GROUPS, MAINTAINED, Needs, OTHER_GROUPS, Setup, Uses, admission, note, noted};
+use crate::actuators::compose::Looks;
+use crate::io::cgroups;
+use crate::io::docker::{self, Listed, events};
+use crate::io::systemd::Systemd;
+
+/// The daemon has the time limit of the service.
+const START_TIMEOUT: Duration = Duration::from_mins(10);
+
+/// Longest time between two looks at the containers, and time between two attempts to start one.
+const INTERVAL: Duration = Duration::from_secs(5);
+
+/// Events that come within this time share one look.
+const EVENT_PAUSE: Duration = Duration::from_millis(100);
+
+/// The service fails once Docker has not answered for this long. Its restart interrupts all containers.
+const SILENCE_TIMEOUT: Duration = Duration::from_secs(45);
+
+/// How many containers are started at a time.
+const STARTS: usize = 8;
+
+pub async fn run() -> Result<()> {
+    let (systemd, setup) = (Systemd::default(), Setup::read()?);
+    let root = setup.roots[0].clone();
+    // With another `data-root`, Docker would start without containers, and look well.
+    ensure!(
+        replicated_folders().contains(&root),
+        "Docker's data-root is {root} here, which is not replicated"
+    );
+    let mut needs = Needs::recall(&root).unwrap_or_default();
+    let of_containerd = needs.setup.as_ref().map_or(&setup.roots[1], |it| &it.roots[1]);
+    ensure!(*of_containerd == setup.roots[1], "the root of containerd has to be {of_containerd} here, too");
+    admission::install()?;
+    systemd.start_within(docker::UNIT, START_TIMEOUT).await?;
+    let found = docker::info().await.context("Docker has started, but does not answer")?;
+    ensure!(found.docker_root_dir == root, "Docker uses {} instead of {root}", found.docker_root_dir);
+    ensure!(
+        ["", &found.driver].contains(&needs.driver.as_str()),
+        "Docker uses the storage driver {}, but {} has the images",
+        found.driver,
+        needs.driver
+    );
+    (needs.setup, needs.driver) = (Some(setup), found.driver);
+    let mut docker = Docker {
+        tracker: Tracker::new(recall_running(&root)?),
+        needs,
+        root,
+        known: BTreeMap::new(),
+        refusals: BTreeMap::new(),
+        looks: Looks::default(),
+    };
+    docker.look().await?;
+    // A container that shares the network of another one only starts after it.
+    while docker.start_pending().await? {}
+    sd_notify::notify(&[NotifyState::Ready])?;
+    docker.follow(&systemd).await
+}
+
+struct Docker {
+    root: String,
+    tracker: Tracker,
+    needs: Needs,
+    /// Each container is only inspected again when its line in Docker's list says that it does something else.
+    known: BTreeMap<String, (Doing, Uses)>,
+    /// Why each pending container has not started at the last attempt.
+    refusals: BTreeMap<String, (ContainerProblem, String)>,
+    looks: Looks,
+}
+
+fn is_maintained() -> bool {
+    Path::new(MAINTAINED).exists()
+}
+
+impl Docker {
+    async fn follow(&mut self, systemd: &Systemd) -> Result<()> {
+        let (mut changes, mut answered, mut tried) = (None, Instant::now(), Instant::now());
+        loop {
+            if changes.is_none() {
+                changes = events::changes(None).await.ok();
+            }
+            let mut outcome = self.look().await;
+            if outcome.is_ok() && tried.elapsed() >= INTERVAL && !is_maintained() {
+                outcome = self.start_pending().await.map(drop);
+                tried = Instant::now();
+            }
+            if outcome.is_err() {
+                self.report();
+            }
+            let is_starting =
+                async || systemd.active_state(docker::UNIT).await.is_ok_and(|it| it == "activating");
+            if outcome.is_ok() || is_docker_stopped() || is_maintained() || docker::ping().await.is_ok() {
+                answered = Instant::now();
+            } else if answered.elapsed() >= if is_starting().await { START_TIMEOUT } else { SILENCE_TIMEOUT }
+            {
+                return outcome.context("Docker does not answer");
+            }
+            match &mut changes {
+                Some(stream) => {
+                    if let Ok(Err(_)) = timeout(INTERVAL, stream.next()).await {
+                        changes = None;
+                    }
+                    sleep(EVENT_PAUSE).await;
+                }
+                None => sleep(10 * EVENT_PAUSE).await,
+            }
+        }
+    }
+
+    /// Reads the containers, and brings all notes up to date.
+    async fn look(&mut self) -> io::Result<()> {
+        let (listed, mut started) = (docker::list_of_all().await?, BTreeSet::new());
+        self.known.retain(|id, _| listed.iter().any(|it| it.id == *id));
+        for container in &listed {
+            let (doing, before) = (doing(container), self.known.get(&container.id));
+            let is_same = |(was, it): &(Doing, Uses)| {
+                (*was, it.container.name()) == (doing, container.name())
+                    || (*was, doing) == (Doing::Crashed, Doing::Rests)
+            };
+            if before.is_some_and(is_same) {
+                continue;
+            }
+            let Some(now) = docker::container(&container.id).await? else { continue };
+            let has_crashed = doing == Doing::Rests
+                && before.is_some_and(|(_, it)| it.container.state.running)
+                && now.has_crashed().await?;
+            started.extend(now.state.running.then(|| now.id.clone()));
+            let uses = Uses::of(now, &self.root).await?;
+            self.known.insert(container.id.clone(), (if has_crashed { Doing::Crashed } else { doing }, uses));
+        }
+        self.note_groups(&started);
+        let lasting = self.known.iter().filter(|(_, (_, it))| !it.container.is_one_off());
+        self.tracker.observe(&lasting.map(|(id, (doing, _))| (id.clone(), *doing)).collect(), Instant::now());
+        let wanted = self.tracker.wanted();
+        if let Err(error) = note_running(&self.root, wanted) {
+            warn!(error = format!("{error:#}"), "cannot note which containers run");
+        }
+        // Docker may have been upgraded, and have converted its data.
+        if let Ok(setup) = Setup::read()
+            && setup.roots[0] == self.root
+        {
+            self.needs.setup = Some(setup);
+        }
+        let all = Vec::from_iter(self.known.values().map(|(_, it)| it));
+        self.needs
+            .learn(
+                &all,
+                &replicated_folders(),
+                |it| wanted.contains(&it.id),
+                |it| started.contains(&it.id),
+                &mut self.looks,
+            )
+            .await;
+        self.needs.store(&self.root);
+        self.report();
+        Ok(())
+    }
+
+    /// Notes the control groups of these containers that the lease does not cover yet.
+    fn note_groups(&self, ids: &BTreeSet<String>) {
+        let mut others: BTreeSet<String> = noted(OTHER_GROUPS.as_ref()).unwrap_or_default();
+        let group = |id: &String| pattern_of(&cgroups::of_process(self.known[id].1.container.state.pid)?, id);
+        others.extend(ids.iter().filter_map(group));
+        note(OTHER_GROUPS.as_ref(), &others);
+    }
+
+    /// Tries to start the containers that ran on the last holder. Returns whether that has worked for some, but not all.
+    async fn start_pending(&mut self) -> io::Result<bool> {
+        let (pending, mut ready) = (self.tracker.pending(), Vec::new());
+        for id in &pending {
+            let sources = self.known.get(id).into_iter().flat_map(|(_, it)| &it.binds).map(|it| &it.source);
+            match self.needs.absent(sources, &mut self.looks).await.as_slice() {
+                [] => ready.push(id),
+                absent => {
+                    self.refuse(id, ContainerProblem::NoData, format!("it lacks {}", absent.join(", ")))
+                }
+            }
+        }
+        let starts = futures_util::stream::iter(ready).map(async |id| (id, docker::start(id).await));
+        for (id, outcome) in starts.buffered(STARTS).collect::<Vec<_>>().await {
+            match outcome {
+                Ok(()) => self.tracker.note_start(id),
+                Err(error) => self.refuse(id, ContainerProblem::NotStarted, error.to_string()),
+            }
+        }
+        if !pending.is_empty() {
+            self.look().await?;
+        }
+        Ok((1..pending.len()).contains(&self.tracker.pending().len()))
+    }
+
+    fn refuse(&mut self, id: &str, problem: ContainerProblem, cause: String) {
+        let refusal = (problem, cause);
+        if self.refusals.insert(id.to_owned(), refusal.clone()).as_ref() != Some(&refusal) {
+            let container = self.known.get(id).map_or(id, |(_, it)| it.container.name());
+            info!(container, cause = refusal.1, "a container does not start yet");
+        }
+    }
+
+    fn report(&self) {
+        let mut report = Report::default();
+        for (id, (_, Uses { container, binds })) in &self.known {
+            let is_wanted = self.tracker.wanted().contains(id);
+            let problem = match self.tracker.problem(id) {
+                _ if is_wanted && is_docker_stopped() => Some(ContainerProblem::DockerStopped),
+                // The first attempt is yet to come if there is no refusal.
+                Some(ContainerProblem::NotStarted) => self.refusals.get(id).map(|it| it.0.clone()),
+                problem => problem,
+            };
+            report.problems.extend(problem.map(|it| (container.name().to_owned(), it)));
+            let outside =
+                binds.iter().filter(|it| is_wanted && it.is_written && self.needs.is_library(&it.source));
+            report.written_outside.extend(outside.map(|it| (container.name().to_owned(), it.path.clone())));
+        }
+        note(&Report::file(), &report);
+    }
+}
+
+fn doing(container: &Listed) -> Doing {
+    match container.phase() {
+        docker::Phase::Restarting => Doing::Restarts,
+        docker::Phase::Paused => Doing::Runs,
+        _ if !container.is_running() => Doing::Rests,
+        _ if container.is_unhealthy() => Doing::Unhealthy,
+        _ => Doing::Runs,
+    }
+}
+
+/// What a lease has to name for the container `id`, whose main process is in `group`; `None` if each lease does.
+/// A scope stands for all that Docker makes beside it.
+fn pattern_of(group: &str, id: &str) -> Option<String> {
+    let own = Path::new(group).ancestors().filter(|it| it.to_string_lossy().contains(id)).last()?;
+    let own = own.to_str()?.trim_start_matches('/');
+    let pattern = if own.ends_with(".scope") { own.replace(id, "*") } else { own.to_owned() };
+    (!GROUPS.iter().any(|it| Path::new(&pattern).starts_with(it))).then_some(pattern)
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_container_outside_the_usual_groups_adds_its_own() {
+        for (group, expected) in [
+            ("/system.slice/docker-1f.scope", None),
+            ("/system.slice/docker-1f.scope/init.scope", None),
+            ("/docker/1f", None),
+            ("/media.slice/docker-1f.scope/init", Some("media.slice/docker-*.scope")),
+            ("/media/1f", Some("media/1f")),
+            // The process has ended, and another one has its number.
+            ("/user.slice/session-2.scope", None),
+        ] {
+            assert_eq!(super::pattern_of(group, "1f").as_deref(), expected, "{group}");
+        }
+    }
+}

@@ -1,0 +1,206 @@
+//! The life of a server whose Docker itself is the service.
+
+use std::time::Instant;
+
+use sfha_proto::protect::{LeftKind, ProtectPlan, ProtectVerdict};
+use sfha_tests::cluster::{Cluster, MAX_WAIT, target_folder};
+use sfha_tests::lab::{LabOptions, Node, PLAIN_FOLDER, debian_13_with_services, wait_until};
+
+use super::{Life, at_once, is_clean, run, start_projects_and_join, with_docker};
+
+const PROTECT: &str = "sfha protect --whole --size 1G --yes";
+
+/// What runs after `habits.sh`, except its one-off job.
+const CONTAINERS: &str = "apart clock-clock-1 films follower plain shop-app-1 shop-db-1";
+
+const MOUNT_FILMS: &str = "mkdir -p /mnt/films /mnt/plain/films; echo >/mnt/plain/films/one
+                           echo '/mnt/plain/films /mnt/films none bind' >>/etc/fstab; systemctl daemon-reload; mount /mnt/films";
+
+fn running(node: &Node) -> String {
+    run(node, "docker ps --format '{{.Names}}' | tr _ - | sort | xargs").trim().to_owned()
+}
+
+fn wait_for(node: &Node, script: &str) {
+    wait_until(script, MAX_WAIT, || node.sh(&format!("export SFHA_LANG=en; {script}")).is_ok())
+        .unwrap_or_else(|it| panic!("{it}\n{}", run(node, "sfha status; docker ps --all || true")));
+}
+
+/// No process of Docker or of a container.
+const HAS_NO_DOCKER: &str = "! pgrep -l 'dockerd|containerd|busybox'";
+
+impl Life {
+    /// The second server has a container of its own, and lacks the disk with the films.
+    fn of_docker(cluster: Cluster) -> Self {
+        // The lab's overlay cannot rename a folder that comes from this machine.
+        at_once(&cluster.lab().nodes()[..2], |node| drop(run(node, "rm -r /srv; mkdir /srv")));
+        start_projects_and_join(&cluster);
+        let mut life = Self::of(cluster);
+        life.services = &["docker"];
+        let cluster = &life.cluster;
+        let (first, second) = (cluster.node(0), cluster.node(1));
+        run(first, MOUNT_FILMS);
+        run(first, include_str!("../../../applications/life/habits.sh"));
+        run(first, "docker save life >/root/life.tar");
+        second.upload(&first.disk().join("root/life.tar"), "/root/life.tar").unwrap();
+        run(second, "docker load </root/life.tar; docker run --detach --name own life busybox sleep 1d");
+
+        let plan =
+            || cluster.ask::<ProtectPlan>(0, &["protect", "--whole", "--size", "1G", "--dry-run"]).unwrap();
+        assert_eq!(plan().refusal().unwrap().details["name"], "own");
+        assert!(run(first, &format!("! {PROTECT}")).contains("containers run there"));
+        run(second, "docker kill own");
+        let plan = plan();
+        assert_eq!(plan.verdict, Some(ProtectVerdict::Partly), "{plan:#?}");
+        assert_eq!(plan.services[0].folders[2..], ["/srv"]);
+        for (kind, name) in [(LeftKind::Library, "/mnt/films"), (LeftKind::Temporary, "job")] {
+            assert!(plan.left_behind.iter().any(|it| it.kind == kind && it.name == name), "{plan:#?}");
+        }
+        assert!(
+            matches!(&plan.steps[..], [it] if it.node == "node2" && it.command.contains("node1:/mnt/films"))
+        );
+
+        println!("{}", run(first, PROTECT));
+        assert_eq!(running(first), CONTAINERS);
+        life
+    }
+
+    /// Plays a step, after which the holder runs all that ran, and no other node has a Docker.
+    fn step_of_docker(&self, name: &str, play: impl FnOnce(&Self)) {
+        self.step(name, play);
+        assert_eq!(running(self.holder()), CONTAINERS);
+        assert_eq!(
+            run(self.holder(), "docker exec plain sh -c 'busybox cat /own-layer; ! test -e /serve'"),
+            "kept\n"
+        );
+        run(self.other(self.holder()), HAS_NO_DOCKER);
+    }
+
+    fn moves_to_a_server_without_the_films(&self) {
+        let (first, second) = (self.cluster.node(0), self.cluster.node(1));
+        wait_for(first, "sfha status | grep '/mnt/films is empty'");
+        self.failure.set(Some(Instant::now()));
+        first.cut().unwrap();
+        self.is_taken_over_from(first);
+        assert_eq!(running(second), CONTAINERS.replace(" films", ""));
+        wait_for(second, "sfha status | grep 'container films lacks its files'");
+        assert!(run(second, "! docker start films").contains("/mnt/films is empty or not mounted"));
+        run(second, MOUNT_FILMS);
+        wait_for(second, "docker exec films busybox test -e /films/one");
+        first.boot().unwrap();
+    }
+
+    fn starts_no_docker_on_its_standby(&self) {
+        run(
+            self.other(self.holder()),
+            "! docker ps; systemctl restart docker containerd docker.socket; ! docker ps",
+        );
+    }
+
+    /// Docker itself does not start a container without a restart policy again.
+    fn has_its_docker_restarted_by_its_owner(&self) {
+        let holder = self.holder();
+        run(holder, "systemctl stop docker");
+        wait_for(holder, "sfha status | grep 'stopped with Docker'");
+        run(holder, "! systemctl is-active docker; systemctl restart docker; docker start plain follower");
+        run(holder, "sfha status --wait 1m");
+        assert_eq!(self.cluster.status(2).unwrap().services[0].failures, 0);
+        assert_eq!(self.holder().index(), holder.index());
+    }
+
+    fn gets_a_container_that_writes_elsewhere(&self) {
+        let holder = self.holder();
+        run(holder, "docker run --detach --name late --volume /var/late:/data life sh /serve late 0");
+        run(holder, "docker exec late sh -c 'echo new >/data/file'");
+        wait_for(holder, "sfha status | grep 'container late writes to a folder that is not replicated'");
+        assert!(run(holder, "sfha protect --yes").contains("/var/late"));
+        wait_for(holder, "mountpoint /var/late");
+        run(holder, "sfha status --wait 2m; sfha failover server --yes; sfha status --wait 2m");
+        assert_eq!(run(self.other(holder), "docker exec late busybox cat /data/file"), "new\n");
+        assert!(run(holder, "sfha service logs docker").contains("dockerd"));
+        run(self.other(holder), "docker rm --force late");
+    }
+
+    /// Only the guard can end the containers. They then start on that node again, in spite of what the kill has left.
+    fn has_its_holder_cut_off_while_all_hangs(&self) {
+        let holder = self.holder();
+        self.failure.set(Some(Instant::now()));
+        run(holder, "pkill -STOP -x 'dockerd|containerd'");
+        run(holder, "systemctl kill --kill-whom=main --signal=STOP sfha");
+        self.cluster.lab().isolate(holder.index()).unwrap();
+        wait_until("Docker on the other server", MAX_WAIT, || {
+            self.other(holder).sh("pgrep -x dockerd").is_ok()
+        })
+        .unwrap();
+        run(holder, HAS_NO_DOCKER);
+        self.is_taken_over_from(holder);
+        self.cluster.lab().heal().unwrap();
+        run(self.witness(), "sfha status --wait 2m");
+        if self.holder().index() != holder.index() {
+            run(self.witness(), "sfha failover server --yes");
+        }
+    }
+
+    fn is_given_back(&self) {
+        let (holder, other) = (self.holder(), self.other(self.holder()));
+        println!("{}", run(self.witness(), "sfha service remove docker --yes"));
+        assert_eq!(running(holder), CONTAINERS);
+        self.client.iter().for_each(|it| it.check(holder, None));
+        // The first server's old data would run all containers a second time.
+        let own = if other.index() == 1 { "own\n" } else { "" };
+        assert_eq!(run(other, "docker ps --all --format '{{.Names}}'"), own);
+        for node in [holder, other] {
+            run(node, "! findmnt --types btrfs | grep loop; systemctl restart docker; docker ps");
+            is_clean(node);
+        }
+    }
+
+    fn lives_with_its_docker(&self) {
+        self.step_of_docker(
+            "a power cut, and a disk that comes late",
+            Self::moves_to_a_server_without_the_films,
+        );
+        self.step_of_docker("Docker on the standby", Self::starts_no_docker_on_its_standby);
+        self.step_of_docker("a restart of Docker", Self::has_its_docker_restarted_by_its_owner);
+        self.step_of_docker("a new folder", Self::gets_a_container_that_writes_elsewhere);
+        self.step_of_docker("a holder that hangs", Self::has_its_holder_cut_off_while_all_hangs);
+        self.step_of_docker("a reboot of the holder", Self::reboots_its_holder);
+    }
+}
+
+/// It ends on the first server, so the second one gets its own Docker back.
+#[test]
+#[ignore = "needs the lab"]
+fn docker_moves_with_all_its_containers() {
+    let life = Life::of_docker(with_docker("docker"));
+    life.lives_with_its_docker();
+    if life.holder().index() == 1 {
+        life.step_of_docker("a move", |life| drop(run(life.witness(), "sfha failover server --yes")));
+    }
+    life.is_given_back();
+}
+
+/// It ends on the second server.
+#[test]
+#[ignore = "needs the lab"]
+fn docker_moves_with_live_restore_and_the_other_image_store_and_cgroup_driver_on_debian_13() {
+    let system = debian_13_with_services(&target_folder().canonicalize().unwrap().join("tmp")).unwrap();
+    let cluster =
+        Cluster::fresh(LabOptions::unique("docker").of_system(system).with_volatile_disks()).unwrap();
+    for node in &cluster.lab().nodes()[..2] {
+        let settings = r#"{"live-restore": true, "features": {"containerd-snapshotter": true},
+                           "exec-opts": ["native.cgroupdriver=cgroupfs"]}"#;
+        node.write_file("/etc/docker/daemon.json", settings).unwrap();
+        node.write_file(
+            "/etc/containerd/config.toml",
+            &format!("version = 2\nroot = \"{PLAIN_FOLDER}/containerd\"\n"),
+        )
+        .unwrap();
+        run(node, "rm -f /etc/init.d/docker; systemctl enable --now docker");
+    }
+    let life = Life::of_docker(cluster);
+    life.lives_with_its_docker();
+    if life.holder().index() == 0 {
+        life.step_of_docker("a move", |life| drop(run(life.witness(), "sfha failover server --yes")));
+    }
+    life.is_given_back();
+}
