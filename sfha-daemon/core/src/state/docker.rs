@@ -22,6 +22,17 @@ impl ClusterState {
         if has_docker { Release::WITH_DOCKER } else { Release::PREVIOUS }
     }
 
+    /// After the removal of the service `name`, its containers only run on its last primary. Its VIPs have to prefer that
+    /// node, or they would return to one that has nothing to answer with.
+    pub(super) fn leave_vips_with_docker(&mut self, name: &str) {
+        let Some(retired) = self.retired.get(name).filter(|it| it.service.is_docker()) else { return };
+        let node = self.node_name(retired.record.primary);
+        for (_, vip) in self.vips.iter_mut().filter(|(vip, _)| retired.service.with.contains(vip)) {
+            vip.prefer.retain(|it| *it != node);
+            vip.prefer.insert(0, node.clone());
+        }
+    }
+
     /// Docker only runs on its holder, and only with its data. A project of its own would need Docker on each node.
     pub(super) fn check_docker(&self) -> Result<(), Failure> {
         let Some((_, service)) = self.docker() else { return Ok(()) };

@@ -275,6 +275,7 @@ impl ClusterState {
         for name in before.copies.keys() {
             if !self.services.contains_key(name) {
                 self.retired.extend(before.as_retired(name));
+                self.leave_vips_with_docker(name);
             }
         }
         Ok(())

@@ -19,7 +19,7 @@ use super::link::Link;
 use super::protocol::{Request, socket};
 use super::report::problem;
 use super::store::{Store, Writer};
-use super::{folders, reserve};
+use super::{dockerd, folders, reserve};
 use crate::plan::Reason;
 use crate::{btrfs, discard, system};
 
@@ -85,6 +85,9 @@ fn show(name: &str) -> Result<PathBuf> {
         env::current_dir().context("the working directory is gone")?,
     );
     folders::unshare_mounts()?;
+    if dockerd::is_managed() {
+        dockerd::detach_containers(&dockerd::roots()?);
+    }
     for folder in &all {
         folders::detach(&Image::of(name).top, folder)?;
         folders::mount_over(&folders::inside(&snapshot, folder), &Direct::open(folder.as_ref())?)?;

@@ -10,12 +10,10 @@ use std::path::{Path, PathBuf};
 use std::{fs, thread};
 
 use anyhow::{Context as _, Result, anyhow, ensure};
-use nix::mount::{MntFlags, umount2};
 use serde_json::Value;
 use sfha_core::config::docker::{DEFAULT_ROOT, UNIT};
 use sfha_proto::replication::DriverProblem::{FolderInUse, Killed};
 
-use super::mounts::mounts;
 use super::{containers, folders};
 use crate::plan::volume::folder::Content;
 use crate::{discard, system};
@@ -120,7 +118,9 @@ pub(super) fn take(replicated: &[String], data: LocalData) -> Result<()> {
         system::write(MANAGED.as_ref(), "", 0o600)?;
     }
     system::systemctl(&["start", &end_unit(STOP_SECONDS)])?;
-    for root in roots.iter().filter(|it| data == LocalData::Own && replicated.contains(it)) {
+    // Data with a record has been the service's, and may be a backup that an operator is about to choose.
+    let is_own = data == LocalData::Own && !Path::new(&roots[0]).join(RUNNING).exists();
+    for root in roots.iter().filter(|it| is_own && replicated.contains(it)) {
         if folders::content(root)? == Content::Files && !own(root).exists() {
             system::rename(root.as_ref(), &own(root))?;
         }
@@ -170,10 +170,11 @@ fn start_all(root: &str) -> Result<()> {
     }
 }
 
-/// Whether Docker has made that mount for a container. One directly in its folder is a disk of the operator.
-#[must_use]
-pub fn is_of_container(point: &Path, root: &str) -> bool {
-    point.strip_prefix(root).is_ok_and(|rest| rest.iter().count() > 1)
+/// Unmounts what Docker has mounted for containers in these folders. A mount directly in one is a disk of the operator.
+pub fn detach_containers(roots: &[String]) {
+    folders::detach_where(|point| {
+        roots.iter().any(|it| point.strip_prefix(it).is_ok_and(|it| it.iter().count() > 1))
+    });
 }
 
 /// Runs `work`, which reads folders while the service of `unit` runs. If that is Docker, `work` does not see the mounts
@@ -189,13 +190,8 @@ pub(super) fn without_mounts<T: Send>(
     let roots = roots()?;
     let run = || {
         folders::unshare_mounts()?;
-        for point in mounts().into_iter().rev().map(|it| it.point) {
-            if roots.iter().any(|it| is_of_container(&point, it)) || (point.starts_with(top) && point != top)
-            {
-                // This fails for a mount that has gone with the one below it.
-                let _ = umount2(&point, MntFlags::MNT_DETACH | MntFlags::UMOUNT_NOFOLLOW);
-            }
-        }
+        detach_containers(&roots);
+        folders::detach_where(|it| it.starts_with(top) && it != top);
         work()
     };
     thread::scope(|scope| scope.spawn(run).join()).map_err(|_| anyhow!(Killed))?

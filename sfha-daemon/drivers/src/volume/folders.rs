@@ -93,6 +93,14 @@ pub fn detach(top: &Path, folder: &str) -> Result<bool> {
     Ok(was_mounted)
 }
 
+/// Unmounts the mount points that are meant, the innermost first.
+pub fn detach_where(is_meant: impl Fn(&Path) -> bool) {
+    for point in mounts().into_iter().rev().map(|it| it.point).filter(|it| is_meant(it)) {
+        // This fails for a mount that has gone with the one below it.
+        let _ = umount2(&point, MntFlags::MNT_DETACH | MntFlags::UMOUNT_NOFOLLOW);
+    }
+}
+
 /// Creates or opens the placeholder: the empty folder or file below a mount. The placeholder is locked, so that nothing
 /// is written there while the mount is missing.
 pub fn placeholder(folder: &str, is_folder: bool) -> Result<Direct> {

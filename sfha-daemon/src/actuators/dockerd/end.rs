@@ -6,9 +6,8 @@ use std::{fs, io};
 
 use anyhow::{Context as _, Result, ensure};
 use futures_util::future::join_all;
-use nix::mount::{MntFlags, umount2};
-use sfha_drivers::volume::dockerd::{is_of_container, roots};
-use sfha_drivers::volume::mounts_of;
+use sfha_drivers::volume::dockerd::{detach_containers, roots};
+use sfha_drivers::volume::{detach_where, mounts_of};
 use sfha_guard::groups::matching;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::warn;
@@ -83,12 +82,8 @@ async fn tidy() -> Result<()> {
     // In a folder that is still plain, a mount may be the operator's. The import then refuses that folder.
     let mut replicated = Vec::from(roots()?);
     replicated.retain(|root| points().iter().any(|it| it == Path::new(root)));
-    for point in points().iter().rev() {
-        if is_run_state(point) || replicated.iter().any(|root| is_of_container(point, root)) {
-            // This fails for a mount that has gone with the one below it.
-            let _ = umount2(point, MntFlags::MNT_DETACH | MntFlags::UMOUNT_NOFOLLOW);
-        }
-    }
+    detach_where(is_run_state);
+    detach_containers(&replicated);
     ensure!(!points().iter().any(|it| is_run_state(it)), "the files of a container are still mounted");
     for folder in RUN_STATE {
         unless_absent(fs::remove_dir_all(folder)).context(folder)?;

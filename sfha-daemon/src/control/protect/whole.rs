@@ -106,9 +106,8 @@ async fn protect(
         let (command, checked) = new_service::plan(runtime, &plan.next, params).await.map_err(too_large)?;
         (command, checked.volume)
     };
-    if plan.next.after(&command).is_ok() {
-        plan.next.apply(&command)?;
-    }
+    // The examination has passed, so the only refusal that is left says that nothing changes.
+    plan.next = plan.next.after(&command).unwrap_or(plan.next);
     plan.shown
         .vip
         .iter()

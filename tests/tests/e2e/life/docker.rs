@@ -30,20 +30,24 @@ const HAS_NO_DOCKER: &str = "! pgrep -l 'dockerd|containerd|busybox'";
 
 impl Life {
     /// The second server has a container of its own, and lacks the disk with the films.
-    fn of_docker(cluster: Cluster) -> Self {
+    fn with_habits(cluster: Cluster) -> Self {
         // The lab's overlay cannot rename a folder that comes from this machine.
         at_once(&cluster.lab().nodes()[..2], |node| drop(run(node, "rm -r /srv; mkdir /srv")));
         start_projects_and_join(&cluster);
         let mut life = Self::of(cluster);
         life.services = &["docker"];
-        let cluster = &life.cluster;
-        let (first, second) = (cluster.node(0), cluster.node(1));
+        let (first, second) = (life.cluster.node(0), life.cluster.node(1));
         run(first, MOUNT_FILMS);
         run(first, include_str!("../../../applications/life/habits.sh"));
         run(first, "docker save life >/root/life.tar");
         second.upload(&first.disk().join("root/life.tar"), "/root/life.tar").unwrap();
         run(second, "docker load </root/life.tar; docker run --detach --name own life busybox sleep 1d");
+        life
+    }
 
+    fn of_docker(cluster: Cluster) -> Self {
+        let life = Self::with_habits(cluster);
+        let (cluster, first, second) = (&life.cluster, life.cluster.node(0), life.cluster.node(1));
         let plan =
             || cluster.ask::<ProtectPlan>(0, &["protect", "--whole", "--size", "1G", "--dry-run"]).unwrap();
         assert_eq!(plan().refusal().unwrap().details["name"], "own");
@@ -165,6 +169,69 @@ impl Life {
         self.step_of_docker("a holder that hangs", Self::has_its_holder_cut_off_while_all_hangs);
         self.step_of_docker("a reboot of the holder", Self::reboots_its_holder);
     }
+}
+
+/// As the page about backups says, with `tar` in the place of restic.
+#[test]
+#[ignore = "needs the lab"]
+fn docker_runs_again_from_one_backup() {
+    let old = Life::of_docker(with_docker("docker-old"));
+    let save = format!(
+        "sfha backup /root/cluster.backup
+         sfha volume run docker -- tar --xattrs -cf /root/all.tar /root/cluster.backup {PLAIN_FOLDER}/docker /var/lib/containerd /srv"
+    );
+    old.answers();
+    let writes = run(old.holder(), "cat /srv/shop/data/writes");
+    run(old.holder(), &save);
+    let backup = tempfile::NamedTempFile::new().unwrap();
+    std::fs::copy(old.holder().disk().join("root/all.tar"), &backup).unwrap();
+    drop(old);
+
+    let cluster = with_docker("docker-new");
+    let node = cluster.node(0);
+    node.upload(backup.path(), "/root/all.tar").unwrap();
+    run(node, MOUNT_FILMS);
+    let restore = format!(
+        "systemctl stop docker.socket docker containerd
+         rm -r /srv {PLAIN_FOLDER}/docker /var/lib/containerd
+         tar --xattrs --xattrs-include='*' -xf /root/all.tar -C /
+         sfha restore /root/cluster.backup --alone --yes
+         sfha failover docker --to node1 --accept-loss --yes"
+    );
+    run(node, &restore);
+    wait_for(node, "sfha status | grep 'docker: *active'");
+    assert_eq!(running(node), CONTAINERS);
+    assert!(
+        run(node, "docker exec plain sh -c '! test -e /serve'; cat /srv/shop/data/writes")
+            .starts_with(&writes)
+    );
+}
+
+/// Each cut comes at the first sight of a step. The containers without a restart policy have to come back, too.
+#[test]
+#[ignore = "needs the lab"]
+fn a_power_cut_in_the_pause_of_protect_or_of_the_way_out_loses_nothing() {
+    let life = Life::with_habits(with_docker("docker-cut"));
+    let first = life.cluster.node(0);
+    run(life.cluster.node(1), &format!("docker kill own; {MOUNT_FILMS}"));
+    let cut_when = |script: &str| {
+        run(first, &format!("until {script}; do sleep 0.02; done"));
+        first.cut().unwrap();
+        life.cluster.boot_after_power_cut(0).unwrap();
+    };
+    let start = |node, command: &str| run(node, &format!("sync; systemd-run --collect --quiet {command}"));
+    start(first, PROTECT);
+    cut_when("test -e /var/lib/sfha/docker-moves && ! systemctl is-active --quiet docker");
+    cut_when(&format!("mountpoint --quiet {PLAIN_FOLDER}/docker"));
+    life.step_of_docker("it is protected", |_| {});
+    assert_eq!(life.holder().index(), 0);
+
+    start(life.witness(), "sfha service remove docker --yes");
+    cut_when(&format!("! mountpoint --quiet {PLAIN_FOLDER}/docker"));
+    cut_when("test -e /run/sfha-docker");
+    wait_for(first, "! test -e /var/lib/sfha/docker-moves");
+    assert_eq!(running(first), CONTAINERS);
+    life.client.iter().for_each(|it| it.check(first, None));
 }
 
 /// It ends on the first server, so the second one gets its own Docker back.

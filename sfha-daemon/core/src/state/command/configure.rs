@@ -161,6 +161,7 @@ impl ClusterState {
     pub(super) fn remove_service(&mut self, name: &str) -> Result<(), Failure> {
         self.check_unneeded(name)?;
         self.retired.extend(self.as_retired(name));
+        self.leave_vips_with_docker(name);
         self.services.remove(name).ok_or_else(|| not_found("service", name))?;
         self.checks.retain(|_, check| check.service.as_deref() != Some(name));
         self.remove_constraints_of(name);

@@ -67,7 +67,11 @@ fn docker_needs_its_volume_the_newer_format_and_no_project_beside_it() {
         (state.after(&project()).unwrap(), state.after(&add("docker", docker::UNIT, root)).unwrap());
     assert_eq!(reason(&with_project, add("docker", docker::UNIT, root)), "docker-beside-project");
     assert_eq!(reason(&with_docker, project()), "docker-beside-project");
-    let releasing = with_docker.after(&Command::RemoveService { name: "docker".into() }).unwrap();
+    let mut moved = with_docker.after(&vip("web", "10.0.0.9/24")).unwrap();
+    moved.services.get_mut("docker").unwrap().with = vec!["web".into()];
+    moved.copies.get_mut("docker").unwrap().primary = 2;
+    let releasing = moved.after(&Command::RemoveService { name: "docker".into() }).unwrap();
+    assert_eq!(releasing.vips["web"].prefer, ["n2"]);
     assert_eq!([with_project, with_docker, releasing].map(|it| it.format), [5, 6, 6]);
 }
 
