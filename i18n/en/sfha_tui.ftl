@@ -4003,7 +4003,7 @@ released-anonymous = The files of an anonymous volume are in the Docker volume {
 released-docker = Docker runs its containers without sfha again, on { $node ->
         [no-value] its last primary
        *[other] { $node }
-    }. The other nodes have their own Docker back.
+    }. No other node runs them.
 released-start = The application is stopped. To start it without sfha, type on { $node ->
         [no-value] its last primary
        *[other] { $node }

@@ -4021,7 +4021,7 @@ released-anonymous = Les fichiers d’un volume anonyme sont dans le volume Dock
 released-docker = Docker exécute de nouveau ses conteneurs sans sfha, sur { $node ->
         [no-value] son dernier primaire
        *[other] { $node }
-    }. Les autres nœuds ont retrouvé leur propre Docker.
+    }. Aucun autre nœud ne les exécute.
 released-start = L’application est arrêtée. Pour la démarrer sans sfha, tapez sur { $node ->
         [no-value] son dernier primaire
        *[other] { $node }

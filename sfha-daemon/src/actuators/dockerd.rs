@@ -8,6 +8,7 @@
 //!
 //! Containers stay in the control groups that Docker gives them. The lease names these groups by patterns.
 
+use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -94,6 +95,10 @@ pub async fn finish_stop(systemd: &Systemd, limit: Duration) -> bool {
     let unit = end_unit(limit.saturating_sub(KILL_TIME).as_secs());
     let status = systemd.run(&unit, limit + KILL_TIME).await;
     status.inspect_err(|error| warn!(error = describe(error), "cannot end Docker")).is_ok_and(|it| it == 0)
+}
+
+fn unless_absent(outcome: io::Result<()>) -> io::Result<()> {
+    outcome.or_else(|error| if error.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(error) })
 }
 
 fn noted<T: for<'a> Deserialize<'a>>(file: &Path) -> Option<T> {

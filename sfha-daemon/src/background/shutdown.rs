@@ -10,12 +10,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::time::Duration;
 
+use sfha_core::config::docker::UNIT as DOCKER_SERVICE;
 use sfha_core::config::resources::Service;
 use tokio::sync::watch;
 use tracing::warn;
 
 use crate::engine::event_loop::CoreHandle;
 use crate::error::describe;
+use crate::io::docker;
 use crate::io::systemd::{Systemd, SystemdError};
 
 const PREFIX: &str = "sfha-order-";
@@ -25,6 +27,9 @@ const PREFIX: &str = "sfha-order-";
 const TIMERS: &str = "timers.target";
 
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
+
+/// How often the units that use Docker are looked for, while it is a service. Its owner may add one at any time.
+const DOCKER_INTERVAL: Duration = Duration::from_secs(30);
 
 /// A unit and what stops with it, each with its `After=`.
 type Parts = Vec<(String, Vec<String>)>;
@@ -39,7 +44,9 @@ pub async fn order_units(systemd: Systemd, core: CoreHandle, done: watch::Sender
     loop {
         let units: BTreeSet<String> =
             states.borrow_and_update().services.values().flat_map(Service::units).cloned().collect();
-        if ordered.as_ref() != Some(&units) {
+        let has_docker = units.contains(DOCKER_SERVICE);
+        if has_docker || ordered.as_ref() != Some(&units) {
+            known.remove(DOCKER_SERVICE);
             let outcome = order(&systemd, &units, &mut known).await;
             // After a failure too: a service that runs matters more than its order at shutdown.
             done.send_replace(units.clone());
@@ -50,8 +57,9 @@ pub async fn order_units(systemd: Systemd, core: CoreHandle, done: watch::Sender
             }
             ordered = Some(units);
         }
-        if states.changed().await.is_err() {
-            return;
+        tokio::select! {
+            changed = states.changed() => if changed.is_err() { return },
+            () = tokio::time::sleep(DOCKER_INTERVAL), if has_docker => {}
         }
     }
 }
@@ -125,10 +133,19 @@ async fn orderable(
 }
 
 async fn inspect(systemd: &Systemd, unit: &str) -> Result<Parts, SystemdError> {
-    let mut parts = Parts::new();
-    for part in
-        systemd.parts(unit).await?.into_iter().map(|part| part.unit).chain(systemd.triggered(unit).await?)
-    {
+    let (mut parts, mut others) = (Parts::new(), systemd.triggered(unit).await?);
+    if unit == DOCKER_SERVICE {
+        // Such a unit may run `docker compose down` as it stops. The next holder would then lack its containers.
+        others.extend(
+            systemd
+                .later_units(docker::UNIT)
+                .await?
+                .into_iter()
+                .chain(systemd.wanted_by(docker::UNIT).await?),
+        );
+        others.retain(|it| it.ends_with(".service") && !it.starts_with("sfha"));
+    }
+    for part in systemd.parts(unit).await?.into_iter().map(|part| part.unit).chain(others) {
         let earlier = systemd.earlier_units(&part).await?;
         parts.push((part, earlier));
     }

@@ -453,8 +453,12 @@ async fn survey(
     unit: &str,
     folders: Vec<String>,
 ) -> Result<Survey, Failure> {
-    let found: Result<Survey, Unfit> =
-        ask(runtime, node, name, Request::Survey { folders, unit: unit.to_owned() }).await?;
+    let request = || Request::Survey { folders: folders.clone(), unit: unit.to_owned() };
+    let found: Result<Survey, Unfit> = match ask_if_known(runtime, node, name, request()).await? {
+        Some(found) => found,
+        // A daemon that has just started ends the volume's process once, whatever that is doing.
+        None => ask(runtime, node, name, request()).await?,
+    };
     found.map_err(|Unfit { problem, path }| {
         path.into_iter().fold(failed(runtime, node, &problem), |it, path| it.with("path", path))
     })

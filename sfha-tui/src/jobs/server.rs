@@ -46,7 +46,7 @@ fn is_settled(service: &ServiceStatus) -> bool {
         it.is_expected()
             || [LocalData, NoPath, NoData, OldCompose, TooFewProcessors, NoRuntime, NoGpu, NoDevice]
                 .contains(it)
-            || [NoAddress, OldDocker, OtherDockerSetting].contains(it)
+            || [NoAddress, Obstacle::NoInterface, OldDocker, OtherDockerSetting].contains(it)
     };
     // A node only names its first obstacle, which may hide that its copy is not complete.
     let is_copied = |it: &CopyStatus| it.state != CopyState::Rebuilding;

@@ -13,4 +13,5 @@ docker stop stopped
 rest follower --network container:plain
 rest apart --restart always --cgroup-parent apart.slice
 rest job --rm
-rest films --restart unless-stopped --volume /mnt/films:/films
+docker run --detach --name films --restart unless-stopped --volume /mnt/films:/films life \
+	sh -c 'trap exit TERM; : >/films/started; busybox sleep 1d & wait'

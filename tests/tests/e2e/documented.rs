@@ -45,6 +45,7 @@ const NOT_TYPED_HERE: &[(&str, &str)] = &[
     ("sfha service restart blog", "likewise"),
     ("sfha service remove blog", "likewise"),
     ("sfha service remove docker", "needs Docker; tested in `life::docker`"),
+    ("sfha service logs docker", "likewise"),
     ("sfha volume list", "needs a volume; tested in `total_loss`"),
     ("sfha service stop git", "likewise"),
     ("sfha service start git", "likewise"),

@@ -9,7 +9,7 @@ use std::thread;
 use anyhow::{Context as _, Result, anyhow, ensure};
 use nix::mount::{MntFlags, MsFlags, mount, umount2};
 use nix::sched::{CloneFlags, unshare};
-use rustix::fs::{CWD, RenameFlags, renameat_with};
+use rustix::fs::{AtFlags, CWD, RenameFlags, StatxFlags, renameat_with, statx};
 use sfha_proto::replication::DriverProblem;
 
 use super::direct::Direct;
@@ -24,9 +24,12 @@ pub fn disk_of(path: &Path) -> String {
     above.max_by_key(|it| it.point.as_os_str().len()).map(|it| it.device).unwrap_or_default()
 }
 
+/// The mount that is seen at a path. A disk that is mounted on a parent hides the mounts that were there before.
 pub fn mount_on(path: &Path) -> Option<Mount> {
     let path = fs::canonicalize(path).ok()?;
-    mounts().into_iter().rfind(|it| it.point == path)
+    let seen =
+        statx(CWD, &path, AtFlags::STATX_DONT_SYNC, StatxFlags::MNT_ID).map(|it| it.stx_mnt_id.to_string());
+    mounts().into_iter().rfind(|it| it.point == path && seen.as_ref().ok().is_none_or(|id| *id == it.id))
 }
 
 pub fn leads_to_mount(path: &Path) -> bool {

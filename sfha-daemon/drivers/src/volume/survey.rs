@@ -80,6 +80,9 @@ pub fn other_users(folder: &str, unit: &str) -> Result<FolderUsers> {
     if is_docker {
         groups.extend(["/docker.service", "/containerd.service"].map(str::to_owned));
         groups.extend(containers::ids_of_all()?);
+        // All programs see the mount by which a Docker volume stands for this folder. It ends with Docker.
+        let [root, _] = dockerd::roots()?;
+        handles.retain(|it| !it.link.starts_with(format!("/proc/{}/root{root}", it.pid)));
     }
     handles.retain(|it| !it.is_of(&groups));
     open_files::wait_closed(&handles, WRITE_TIME)?;

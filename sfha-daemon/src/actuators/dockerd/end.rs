@@ -1,8 +1,8 @@
 //! Stops Docker, and leaves the node as a reboot would. The next start may have data that another node has changed.
 
+use std::fs;
 use std::path::Path;
 use std::time::Duration;
-use std::{fs, io};
 
 use anyhow::{Context as _, Result, ensure};
 use futures_util::future::join_all;
@@ -12,7 +12,7 @@ use sfha_guard::groups::matching;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::warn;
 
-use super::{KILL_TIME, OTHER_GROUPS, UNITS, group_folders};
+use super::{KILL_TIME, OTHER_GROUPS, UNITS, group_folders, unless_absent};
 use crate::io::netlink::Netlink;
 use crate::io::systemd::Systemd;
 use crate::io::{cgroups, docker};
@@ -97,10 +97,6 @@ async fn tidy() -> Result<()> {
         }
     }
     Ok(())
-}
-
-fn unless_absent(outcome: io::Result<()>) -> io::Result<()> {
-    outcome.or_else(|error| if error.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(error) })
 }
 
 fn is_bridge_of_docker(name: &str) -> bool {

@@ -12,7 +12,7 @@ use sfha_proto::readiness::Obstacle;
 
 use super::library::Library;
 use super::{Setup, note, noted};
-use crate::actuators::compose::{Look, Looks, Storage, may_hold_data, on_host, storage_of};
+use crate::actuators::compose::{Look, Looks, Storage, may_hold_data, on_host, resolved, storage_of};
 use crate::io::docker::{self, Container};
 
 /// Containers mount these to use the programs, certificates and logs of their node, with or without `:ro`.
@@ -50,6 +50,8 @@ pub struct Uses {
     pub container: Container,
     /// Its mounts, except those of the node itself and those in Docker's `data-root`.
     pub binds: Vec<Bind>,
+    /// The interfaces of the node on which its networks lie, as with macvlan.
+    pub interfaces: Vec<String>,
 }
 
 impl Uses {
@@ -63,7 +65,12 @@ impl Uses {
                 Some(name) => {
                     match docker::volume(name).await?.map(|it| storage_of(&it["Driver"], &it["Options"])) {
                         Some(Storage::Folder(path)) => path,
-                        _ => continue,
+                        // An owner may have moved it to a larger disk, and left a symbolic link.
+                        Some(Storage::Docker) => {
+                            let source = mount.source.clone();
+                            tokio::task::spawn_blocking(move || resolved(&source)).await?
+                        }
+                        Some(Storage::Elsewhere) | None => continue,
                     }
                 }
             };
@@ -79,7 +86,11 @@ impl Uses {
                 });
             }
         }
-        Ok(Self { container, binds })
+        let mut interfaces = Vec::new();
+        for name in container.networks() {
+            interfaces.extend(docker::networks::parent_of(name).await?);
+        }
+        Ok(Self { container, binds, interfaces })
     }
 }
 
@@ -96,7 +107,8 @@ pub struct Needs {
     /// The sources of the containers that are meant to run.
     wanted: BTreeSet<String>,
     /// The devices of these containers.
-    pub devices: BTreeSet<String>,
+    devices: BTreeSet<String>,
+    interfaces: BTreeSet<String>,
     /// The addresses on which they publish ports.
     addresses: BTreeSet<IpAddr>,
 }
@@ -140,7 +152,7 @@ impl Needs {
             parts.retain(|path, _| !is_inside(path, replicated));
             !parts.is_empty() && all.iter().flat_map(|it| &it.binds).any(|it| it.source == *source)
         });
-        for Uses { container, binds } in all.iter().copied().filter(|it| it.container.state.running) {
+        for Uses { container, binds, .. } in all.iter().copied().filter(|it| it.container.state.running) {
             for bind in binds.iter().filter(|it| !is_inside(&it.path, replicated)) {
                 let is_known =
                     self.libraries.get(&bind.source).is_some_and(|it| it.values().all(|it| it.had_files));
@@ -173,6 +185,7 @@ impl Needs {
             .flat_map(|it| it.container.devices().chain(it.container.asks_for_gpu().then_some(NVIDIA)))
             .map(str::to_owned)
             .collect();
+        self.interfaces = wanted().flat_map(|it| it.interfaces.clone()).collect();
         self.addresses = wanted().flat_map(|it| it.container.published_addresses()).collect();
     }
 
@@ -212,6 +225,12 @@ impl Needs {
                 .iter()
                 .filter(|it| !Path::new(it).exists())
                 .map(|it| (Obstacle::NoDevice, it.clone())),
+        );
+        // Docker makes the interface of a VLAN itself.
+        let has =
+            |name: &str| Path::new("/sys/class/net").join(name.split('.').next().unwrap_or(name)).exists();
+        all.extend(
+            self.interfaces.iter().filter(|it| !has(it)).map(|it| (Obstacle::NoInterface, it.clone())),
         );
         let is_foreign = |it: &&IpAddr| {
             !vips.contains(it)

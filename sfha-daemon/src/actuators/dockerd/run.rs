@@ -22,7 +22,7 @@ use super::tracker::{Doing, Tracker};
 use super::{GROUPS, MAINTAINED, Needs, OTHER_GROUPS, Setup, Uses, admission, note, noted};
 use crate::actuators::compose::Looks;
 use crate::io::cgroups;
-use crate::io::docker::{self, Listed, events};
+use crate::io::docker::{self, Container, Listed, events};
 use crate::io::systemd::Systemd;
 
 /// The daemon has the time limit of the service.
@@ -51,7 +51,7 @@ pub async fn run() -> Result<()> {
     let mut needs = Needs::recall(&root).unwrap_or_default();
     let of_containerd = needs.setup.as_ref().map_or(&setup.roots[1], |it| &it.roots[1]);
     ensure!(*of_containerd == setup.roots[1], "the root of containerd has to be {of_containerd} here, too");
-    admission::install()?;
+    admission::install(&root)?;
     systemd.start_within(docker::UNIT, START_TIMEOUT).await?;
     let found = docker::info().await.context("Docker has started, but does not answer")?;
     ensure!(found.docker_root_dir == root, "Docker uses {} instead of {root}", found.docker_root_dir);
@@ -73,6 +73,7 @@ pub async fn run() -> Result<()> {
     docker.look().await?;
     // A container that shares the network of another one only starts after it.
     while docker.start_pending().await? {}
+    docker.report();
     sd_notify::notify(&[NotifyState::Ready])?;
     docker.follow(&systemd).await
 }
@@ -84,7 +85,7 @@ struct Docker {
     /// Each container is only inspected again when its line in Docker's list says that it does something else.
     known: BTreeMap<String, (Doing, Uses)>,
     /// Why each pending container has not started at the last attempt.
-    refusals: BTreeMap<String, (ContainerProblem, String)>,
+    refusals: BTreeMap<String, String>,
     looks: Looks,
 }
 
@@ -101,12 +102,11 @@ impl Docker {
             }
             let mut outcome = self.look().await;
             if outcome.is_ok() && tried.elapsed() >= INTERVAL && !is_maintained() {
+                self.restart_held().await;
                 outcome = self.start_pending().await.map(drop);
                 tried = Instant::now();
             }
-            if outcome.is_err() {
-                self.report();
-            }
+            self.report();
             let is_starting =
                 async || systemd.active_state(docker::UNIT).await.is_ok_and(|it| it == "activating");
             if outcome.is_ok() || is_docker_stopped() || is_maintained() || docker::ping().await.is_ok() {
@@ -127,7 +127,7 @@ impl Docker {
         }
     }
 
-    /// Reads the containers, and brings all notes up to date.
+    /// Reads the containers, and brings the notes in the volume up to date.
     async fn look(&mut self) -> io::Result<()> {
         let (listed, mut started) = (docker::list_of_all().await?, BTreeSet::new());
         self.known.retain(|id, _| listed.iter().any(|it| it.id == *id));
@@ -172,7 +172,6 @@ impl Docker {
             )
             .await;
         self.needs.store(&self.root);
-        self.report();
         Ok(())
     }
 
@@ -186,21 +185,17 @@ impl Docker {
 
     /// Tries to start the containers that ran on the last holder. Returns whether that has worked for some, but not all.
     async fn start_pending(&mut self) -> io::Result<bool> {
-        let (pending, mut ready) = (self.tracker.pending(), Vec::new());
-        for id in &pending {
-            let sources = self.known.get(id).into_iter().flat_map(|(_, it)| &it.binds).map(|it| &it.source);
-            match self.needs.absent(sources, &mut self.looks).await.as_slice() {
-                [] => ready.push(id),
-                absent => {
-                    self.refuse(id, ContainerProblem::NoData, format!("it lacks {}", absent.join(", ")))
-                }
-            }
-        }
-        let starts = futures_util::stream::iter(ready).map(async |id| (id, docker::start(id).await));
+        let pending = self.tracker.pending();
+        let starts = futures_util::stream::iter(&pending).map(async |id| (id, docker::start(id).await));
         for (id, outcome) in starts.buffered(STARTS).collect::<Vec<_>>().await {
-            match outcome {
+            match outcome.map_err(|it| it.to_string()) {
                 Ok(()) => self.tracker.note_start(id),
-                Err(error) => self.refuse(id, ContainerProblem::NotStarted, error.to_string()),
+                Err(cause) if self.refusals.get(id) == Some(&cause) => {}
+                Err(cause) => {
+                    let container = self.known.get(id).map(|(_, it)| it.container.name());
+                    info!(container, cause, "a container does not start yet");
+                    self.refusals.insert(id.clone(), cause);
+                }
             }
         }
         if !pending.is_empty() {
@@ -209,22 +204,30 @@ impl Docker {
         Ok((1..pending.len()).contains(&self.tracker.pending().len()))
     }
 
-    fn refuse(&mut self, id: &str, problem: ContainerProblem, cause: String) {
-        let refusal = (problem, cause);
-        if self.refusals.insert(id.to_owned(), refusal.clone()).as_ref() != Some(&refusal) {
-            let container = self.known.get(id).map_or(id, |(_, it)| it.container.name());
-            info!(container, cause = refusal.1, "a container does not start yet");
+    /// Restarts the containers that are held, and whose libraries have come.
+    async fn restart_held(&mut self) {
+        for (_, Uses { container, binds, .. }) in self.known.values().filter(|(_, it)| is_held(&it.container))
+        {
+            if self.needs.absent(binds.iter().map(|it| &it.source), &mut self.looks).await.is_empty() {
+                let outcome = docker::restart(&container.id).await;
+                info!(container = container.name(), ?outcome, "starting a container whose files have come");
+            }
         }
     }
 
     fn report(&self) {
         let mut report = Report::default();
-        for (id, (_, Uses { container, binds })) in &self.known {
+        for (id, (_, Uses { container, binds, .. })) in &self.known {
             let is_wanted = self.tracker.wanted().contains(id);
             let problem = match self.tracker.problem(id) {
-                _ if is_wanted && is_docker_stopped() => Some(ContainerProblem::DockerStopped),
-                // The first attempt is yet to come if there is no refusal.
-                Some(ContainerProblem::NotStarted) => self.refusals.get(id).map(|it| it.0.clone()),
+                // With `live-restore`, it goes on.
+                _ if is_wanted
+                    && is_docker_stopped()
+                    && cgroups::of_process(container.state.pid).is_none() =>
+                {
+                    Some(ContainerProblem::DockerStopped)
+                }
+                _ if is_held(container) => Some(ContainerProblem::NoData),
                 problem => problem,
             };
             report.problems.extend(problem.map(|it| (container.name().to_owned(), it)));
@@ -234,6 +237,10 @@ impl Docker {
         }
         note(&Report::file(), &report);
     }
+}
+
+fn is_held(container: &Container) -> bool {
+    container.state.running && admission::is_held(&container.id)
 }
 
 fn doing(container: &Listed) -> Doing {

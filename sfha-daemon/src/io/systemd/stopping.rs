@@ -205,6 +205,11 @@ impl Systemd {
         self.call("inspect", unit, async { self.unit_proxy(unit).await?.after().await }).await
     }
 
+    /// `Before=` of a unit, which has all that name it in their `After=`.
+    pub async fn later_units(&self, unit: &str) -> Result<Vec<String>, SystemdError> {
+        self.call("inspect", unit, async { self.unit_proxy(unit).await?.before().await }).await
+    }
+
     /// The units that start this one along with them.
     pub async fn wanted_by(&self, unit: &str) -> Result<Vec<String>, SystemdError> {
         let read = async {

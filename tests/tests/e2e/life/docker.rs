@@ -85,11 +85,13 @@ impl Life {
         self.failure.set(Some(Instant::now()));
         first.cut().unwrap();
         self.is_taken_over_from(first);
-        assert_eq!(running(second), CONTAINERS.replace(" films", ""));
         wait_for(second, "sfha status | grep 'container films lacks its files'");
-        assert!(run(second, "! docker start films").contains("/mnt/films is empty or not mounted"));
+        run(second, "docker inspect stopped; docker restart films; docker container prune --force");
+        assert_eq!(running(second), CONTAINERS);
+        // Its program would have left a file.
+        assert_eq!(run(second, "ls /mnt/films"), "");
         run(second, MOUNT_FILMS);
-        wait_for(second, "docker exec films busybox test -e /films/one");
+        wait_for(second, "docker exec films busybox test -e /films/one && test -e /mnt/films/started");
         first.boot().unwrap();
     }
 
@@ -113,15 +115,55 @@ impl Life {
 
     fn gets_a_container_that_writes_elsewhere(&self) {
         let holder = self.holder();
-        run(holder, "docker run --detach --name late --volume /var/late:/data life sh /serve late 0");
+        run(
+            holder,
+            &format!(
+                "docker volume create moved; cd {PLAIN_FOLDER}/docker/volumes/moved; mkdir /var/late; mv _data /var/late/data
+                 ln -s /var/late/data _data; docker run --detach --name late --volume moved:/data life sh /serve late 0"
+            ),
+        );
         run(holder, "docker exec late sh -c 'echo new >/data/file'");
         wait_for(holder, "sfha status | grep 'container late writes to a folder that is not replicated'");
         assert!(run(holder, "sfha protect --yes").contains("/var/late"));
-        wait_for(holder, "mountpoint /var/late");
+        wait_for(holder, "mountpoint /var/late/data");
         run(holder, "sfha status --wait 2m; sfha failover server --yes; sfha status --wait 2m");
         assert_eq!(run(self.other(holder), "docker exec late busybox cat /data/file"), "new\n");
         assert!(run(holder, "sfha service logs docker").contains("dockerd"));
-        run(self.other(holder), "docker rm --force late");
+        self.moves_to_a_disk_that_came_late();
+    }
+
+    /// The standby mounts the disk of a replicated folder after sfha has mounted that folder.
+    fn moves_to_a_disk_that_came_late(&self) {
+        let next = self.other(self.holder());
+        run(next, "mount --mkdir --bind $(mktemp -d -p /mnt/plain) /var/late");
+        run(next, "sfha failover server --yes; sfha status --wait 2m");
+        assert_eq!(self.holder().index(), next.index());
+        assert_eq!(
+            run(next, "docker exec late busybox cat /data/file; docker rm --force late"),
+            "new\nlate\n"
+        );
+    }
+
+    fn warns_of_an_interface_that_the_standby_lacks(&self) {
+        let holder = self.holder();
+        run(
+            holder,
+            "ip link add lan9 type veth; docker network create --driver macvlan --opt parent=lan9 lan9
+             docker network connect lan9 apart; docker restart apart",
+        );
+        wait_for(holder, "! sfha status --exit-code && sfha status | grep lan9");
+        run(holder, "docker network disconnect lan9 apart; docker network rm lan9; docker restart apart");
+    }
+
+    /// A unit of the owner would delete the project `clock` at this shutdown.
+    fn reboots_a_holder_with_a_unit_for_a_project(&self) {
+        let (holder, file) = (self.holder(), "/run/systemd/system/clock.service");
+        let unit = "[Unit]\nRequires=docker.service\nAfter=docker.service\n\
+                    [Service]\nRemainAfterExit=yes\nExecStart=true\nExecStop=-sh -c 'docker rm --force $(docker ps -qf name=clock)'\n";
+        holder.write_file(file, unit).unwrap();
+        run(holder, "systemctl daemon-reload; systemctl start clock");
+        wait_for(holder, "systemctl show --property Before clock | grep sfha-order");
+        self.reboots_its_holder();
     }
 
     /// Only the guard can end the containers. They then start on that node again, in spite of what the kill has left.
@@ -167,7 +209,8 @@ impl Life {
         self.step_of_docker("a restart of Docker", Self::has_its_docker_restarted_by_its_owner);
         self.step_of_docker("a new folder", Self::gets_a_container_that_writes_elsewhere);
         self.step_of_docker("a holder that hangs", Self::has_its_holder_cut_off_while_all_hangs);
-        self.step_of_docker("a reboot of the holder", Self::reboots_its_holder);
+        self.step_of_docker("a missing interface", Self::warns_of_an_interface_that_the_standby_lacks);
+        self.step_of_docker("a reboot of the holder", Self::reboots_a_holder_with_a_unit_for_a_project);
     }
 }
 
@@ -221,7 +264,11 @@ fn a_power_cut_in_the_pause_of_protect_or_of_the_way_out_loses_nothing() {
     };
     let start = |node, command: &str| run(node, &format!("sync; systemd-run --collect --quiet {command}"));
     start(first, PROTECT);
-    cut_when("test -e /var/lib/sfha/docker-moves && ! systemctl is-active --quiet docker");
+    run(first, "until test -e /var/lib/sfha/docker-moves; do sleep 0.02; done");
+    let cut_at = Instant::now();
+    cut_when("! systemctl is-active --quiet docker");
+    // As on a plain server, the power cut has lost what the containers had not synced.
+    life.failure.set(Some(cut_at));
     cut_when(&format!("mountpoint --quiet {PLAIN_FOLDER}/docker"));
     life.step_of_docker("it is protected", |_| {});
     assert_eq!(life.holder().index(), 0);
