@@ -8,6 +8,7 @@
 //!
 //! Containers stay in the control groups that Docker gives them. The lease names these groups by patterns.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -48,9 +49,10 @@ const GROUPS: [&str; 6] = [
     "plugins.moby",
 ];
 
-/// Has the patterns for the containers that are in none of the [`GROUPS`], as after `cgroup_parent:`. It outlasts the unit,
-/// because the stop needs it.
-const OTHER_GROUPS: &str = "/run/sfha/docker-groups.json";
+/// These files have [`Needs::groups`]. The unit writes the first one as soon as a container starts. The daemon writes the
+/// second one from its copy, so that the lease of a takeover has them before Docker starts.
+const GROUPS_OF_RUN: &str = "/run/sfha/docker-groups.json";
+const GROUPS_OF_COPY: &str = "/run/sfha/docker-groups-of-copy.json";
 
 /// Exists while the service is in maintenance.
 const MAINTAINED: &str = "/run/sfha/docker-maintained";
@@ -82,7 +84,8 @@ pub async fn execute(step: Step) -> anyhow::Result<()> {
 /// The folders of the control groups that end with the service. The last part of each may be a pattern.
 #[must_use]
 pub fn group_folders() -> Vec<PathBuf> {
-    let others: Vec<String> = noted(OTHER_GROUPS.as_ref()).unwrap_or_default();
+    let files = [GROUPS_OF_RUN, GROUPS_OF_COPY].into_iter().filter_map(|it| noted(it.as_ref()));
+    let others = BTreeSet::from_iter(files.flat_map(BTreeMap::<String, String>::into_values));
     GROUPS.into_iter().chain(others.iter().map(String::as_str)).filter_map(cgroups::folder).collect()
 }
 

@@ -45,7 +45,6 @@ pub(super) fn is_held(id: &str) -> bool {
 }
 
 /// Takes the arguments of `runc`, which end with the ID of the container.
-#[must_use]
 pub fn stand_in_for_runtime(arguments: &[OsString]) -> ExitCode {
     let Err(error) = pass_on(arguments) else { return ExitCode::SUCCESS };
     eprintln!("sfha: {error:#}");

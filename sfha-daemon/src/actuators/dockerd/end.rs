@@ -12,7 +12,7 @@ use sfha_guard::groups::matching;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::warn;
 
-use super::{KILL_TIME, OTHER_GROUPS, UNITS, group_folders, unless_absent};
+use super::{GROUPS_OF_RUN, KILL_TIME, UNITS, group_folders, unless_absent};
 use crate::io::netlink::Netlink;
 use crate::io::systemd::Systemd;
 use crate::io::{cgroups, docker};
@@ -88,7 +88,7 @@ async fn tidy() -> Result<()> {
     for folder in RUN_STATE {
         unless_absent(fs::remove_dir_all(folder)).context(folder)?;
     }
-    unless_absent(fs::remove_file(OTHER_GROUPS))?;
+    unless_absent(fs::remove_file(GROUPS_OF_RUN))?;
     // The bridge of a network that is removed on another node would keep its route, and hide a new network.
     let netlink = Netlink::open_quiet()?;
     for name in fs::read_dir("/sys/class/net")?.flatten().flat_map(|it| it.file_name().into_string()) {

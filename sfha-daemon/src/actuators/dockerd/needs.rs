@@ -102,6 +102,8 @@ pub struct Needs {
     pub setup: Option<Setup>,
     /// The storage driver that has the images.
     pub driver: String,
+    /// By the ID of a container that is in no usual control group, the pattern that a lease has to name for it.
+    pub groups: BTreeMap<String, String>,
     /// By the source of a mount: its folder and the disks inside it, unless they are replicated.
     libraries: BTreeMap<String, BTreeMap<String, Library>>,
     /// The sources of the containers that are meant to run.

@@ -15,7 +15,7 @@ use sfha_proto::readiness::Obstacle;
 use sfha_proto::status::{ClusterStatus, ContainerProblem};
 use tokio::sync::watch;
 
-use super::{MAINTAINED, Needs, Setup, note, noted};
+use super::{GROUPS_OF_COPY, MAINTAINED, Needs, Setup, note, noted};
 use crate::actuators::compose::Looks;
 use crate::io::docker;
 use crate::storage::files;
@@ -100,7 +100,7 @@ pub async fn watch(
     }
 }
 
-/// The first of the replicated `folders` is Docker's `data-root`.
+/// Reads the needs from this node's copy. The first of the replicated `folders` is Docker's `data-root`.
 async fn first_lack(
     state: &ClusterState,
     folders: &[String],
@@ -109,7 +109,9 @@ async fn first_lack(
     let root = folders.first()?.clone();
     let (own, needs) = files::off_loop(move || Ok((Setup::read().ok(), Needs::recall(&root)))).await.ok()?;
     let Some(own) = own else { return Some((Obstacle::NoDocker, None)) };
-    let (obstacle, name) = needs?.lacks(&own, &vips(state), looks).await.into_iter().next()?;
+    let needs = needs?;
+    note(GROUPS_OF_COPY.as_ref(), &needs.groups);
+    let (obstacle, name) = needs.lacks(&own, &vips(state), looks).await.into_iter().next()?;
     Some((obstacle, Some(name)))
 }
 

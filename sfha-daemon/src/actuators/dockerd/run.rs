@@ -19,7 +19,7 @@ use tracing::{info, warn};
 use super::needs::replicated_folders;
 use super::readiness::Report;
 use super::tracker::{Doing, Tracker};
-use super::{GROUPS, MAINTAINED, Needs, OTHER_GROUPS, Setup, Uses, admission, note, noted};
+use super::{GROUPS, GROUPS_OF_RUN, MAINTAINED, Needs, Setup, Uses, admission, note};
 use crate::actuators::compose::Looks;
 use crate::io::cgroups;
 use crate::io::docker::{self, Container, Listed, events};
@@ -53,7 +53,7 @@ pub async fn run() -> Result<()> {
     ensure!(*of_containerd == setup.roots[1], "the root of containerd has to be {of_containerd} here, too");
     admission::install(&root)?;
     systemd.start_within(docker::UNIT, START_TIMEOUT).await?;
-    let found = docker::info().await.context("Docker has started, but does not answer")?;
+    let found = patiently(docker::info).await.context("Docker has started, but does not answer")?;
     ensure!(found.docker_root_dir == root, "Docker uses {} instead of {root}", found.docker_root_dir);
     ensure!(
         ["", &found.driver].contains(&needs.driver.as_str()),
@@ -70,19 +70,29 @@ pub async fn run() -> Result<()> {
         refusals: BTreeMap::new(),
         looks: Looks::default(),
     };
-    docker.look().await?;
+    patiently(async || docker.look().await).await?;
     // A container that shares the network of another one only starts after it.
-    while docker.start_pending().await? {}
+    while patiently(async || docker.start_pending().await).await? {}
     docker.report();
     sd_notify::notify(&[NotifyState::Ready])?;
     docker.follow(&systemd).await
+}
+
+/// Docker is slow to answer while all its containers start. The daemon ends a start that takes too long.
+async fn patiently<T>(mut ask: impl AsyncFnMut() -> io::Result<T>) -> io::Result<T> {
+    loop {
+        match ask().await {
+            Err(error) if error.kind() == io::ErrorKind::TimedOut => {}
+            outcome => return outcome,
+        }
+    }
 }
 
 struct Docker {
     root: String,
     tracker: Tracker,
     needs: Needs,
-    /// Each container is only inspected again when its line in Docker's list says that it does something else.
+    /// Each container is only inspected again when its process has ended, or Docker's list says that it does something else.
     known: BTreeMap<String, (Doing, Uses)>,
     /// Why each pending container has not started at the last attempt.
     refusals: BTreeMap<String, String>,
@@ -131,13 +141,16 @@ impl Docker {
     async fn look(&mut self) -> io::Result<()> {
         let (listed, mut started) = (docker::list_of_all().await?, BTreeSet::new());
         self.known.retain(|id, _| listed.iter().any(|it| it.id == *id));
+        let mut changed = Vec::new();
         for container in &listed {
             let (doing, before) = (doing(container), self.known.get(&container.id));
             let is_same = |(was, it): &(Doing, Uses)| {
                 (*was, it.container.name()) == (doing, container.name())
                     || (*was, doing) == (Doing::Crashed, Doing::Rests)
             };
-            if before.is_some_and(is_same) {
+            let has_restarted =
+                |it: &Container| it.state.pid != 0 && cgroups::of_process(it.state.pid).is_none();
+            if before.is_some_and(|it| is_same(it) && !has_restarted(&it.1.container)) {
                 continue;
             }
             let Some(now) = docker::container(&container.id).await? else { continue };
@@ -146,8 +159,10 @@ impl Docker {
                 && now.has_crashed().await?;
             started.extend(now.state.running.then(|| now.id.clone()));
             let uses = Uses::of(now, &self.root).await?;
-            self.known.insert(container.id.clone(), (if has_crashed { Doing::Crashed } else { doing }, uses));
+            changed.push((container.id.clone(), (if has_crashed { Doing::Crashed } else { doing }, uses)));
         }
+        // Only now, so that a look that has failed is repeated in full.
+        self.known.extend(changed);
         self.note_groups(&started);
         let lasting = self.known.iter().filter(|(_, (_, it))| !it.container.is_one_off());
         self.tracker.observe(&lasting.map(|(id, (doing, _))| (id.clone(), *doing)).collect(), Instant::now());
@@ -175,12 +190,14 @@ impl Docker {
         Ok(())
     }
 
-    /// Notes the control groups of these containers that the lease does not cover yet.
-    fn note_groups(&self, ids: &BTreeSet<String>) {
-        let mut others: BTreeSet<String> = noted(OTHER_GROUPS.as_ref()).unwrap_or_default();
-        let group = |id: &String| pattern_of(&cgroups::of_process(self.known[id].1.container.state.pid)?, id);
-        others.extend(ids.iter().filter_map(group));
-        note(OTHER_GROUPS.as_ref(), &others);
+    /// Notes the control groups that the lease has to name for the containers that have `started`, and for the others.
+    fn note_groups(&mut self, started: &BTreeSet<String>) {
+        let pattern = |id: &String| {
+            Some((id.clone(), pattern_of(&cgroups::of_process(self.known[id].1.container.state.pid)?, id)?))
+        };
+        self.needs.groups.retain(|id, _| self.known.contains_key(id));
+        self.needs.groups.extend(started.iter().filter_map(pattern));
+        note(GROUPS_OF_RUN.as_ref(), &self.needs.groups);
     }
 
     /// Tries to start the containers that ran on the last holder. Returns whether that has worked for some, but not all.

@@ -70,6 +70,6 @@ pub async fn remove(name: &str) -> io::Result<()> {
 
 /// The interface of the node on which a network lies, as with macvlan.
 pub async fn parent_of(name: &str) -> io::Result<Option<String>> {
-    let network: Option<serde_json::Value> = get(&format!("/networks/{}", escaped(name))).await?;
-    Ok(network.and_then(|it| Some(it["Options"]["parent"].as_str()?.to_owned())).filter(|it| !it.is_empty()))
+    let network = inspect(name).await?;
+    Ok(network.and_then(|it| Some(it.options["parent"].as_str()?.to_owned())).filter(|it| !it.is_empty()))
 }

@@ -106,7 +106,10 @@ impl Life {
     fn has_its_docker_restarted_by_its_owner(&self) {
         let holder = self.holder();
         run(holder, "systemctl stop docker");
-        wait_for(holder, "sfha status | grep 'stopped with Docker'");
+        wait_for(
+            holder,
+            "grep live-restore /etc/docker/daemon.json || sfha status | grep 'stopped with Docker'",
+        );
         run(holder, "! systemctl is-active docker; systemctl restart docker; docker start plain follower");
         run(holder, "sfha status --wait 1m");
         assert_eq!(self.cluster.status(2).unwrap().services[0].failures, 0);
@@ -117,10 +120,9 @@ impl Life {
         let holder = self.holder();
         run(
             holder,
-            &format!(
-                "docker volume create moved; cd {PLAIN_FOLDER}/docker/volumes/moved; mkdir /var/late; mv _data /var/late/data
-                 ln -s /var/late/data _data; docker run --detach --name late --volume moved:/data life sh /serve late 0"
-            ),
+            "docker volume create moved; data=$(docker volume inspect --format '{{.Mountpoint}}' moved)
+             mkdir /var/late; mv $data /var/late/data; ln -s /var/late/data $data
+             docker run --detach --name late --volume moved:/data life sh /serve late 0",
         );
         run(holder, "docker exec late sh -c 'echo new >/data/file'");
         wait_for(holder, "sfha status | grep 'container late writes to a folder that is not replicated'");
@@ -169,6 +171,14 @@ impl Life {
     /// Only the guard can end the containers. They then start on that node again, in spite of what the kill has left.
     fn has_its_holder_cut_off_while_all_hangs(&self) {
         let holder = self.holder();
+        // The failure may lose the last seconds, in which a container was removed.
+        let containers =
+            run(holder, "docker info --format '{{.DockerRootDir}}'").trim().to_owned() + "/containers";
+        let list = |node: &Node| node.sh(&format!("sfha volume run docker -- ls {containers}")).ok();
+        wait_until("the copy", MAX_WAIT, || {
+            list(self.other(holder)).is_some_and(|it| Some(it) == list(holder))
+        })
+        .unwrap();
         self.failure.set(Some(Instant::now()));
         run(holder, "pkill -STOP -x 'dockerd|containerd'");
         run(holder, "systemctl kill --kill-whom=main --signal=STOP sfha");
