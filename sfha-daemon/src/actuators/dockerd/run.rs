@@ -148,9 +148,10 @@ impl Docker {
                 (*was, it.container.name()) == (doing, container.name())
                     || (*was, doing) == (Doing::Crashed, Doing::Rests)
             };
-            let has_restarted =
-                |it: &Container| it.state.pid != 0 && cgroups::of_process(it.state.pid).is_none();
-            if before.is_some_and(|it| is_same(it) && !has_restarted(&it.1.container)) {
+            // The last inspection may have come in the middle of a restart.
+            let is_stale =
+                |it: &Container| doing != Doing::Rests && cgroups::of_process(it.state.pid).is_none();
+            if before.is_some_and(|it| is_same(it) && !is_stale(&it.1.container)) {
                 continue;
             }
             let Some(now) = docker::container(&container.id).await? else { continue };

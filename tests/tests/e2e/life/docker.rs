@@ -98,7 +98,7 @@ impl Life {
     fn starts_no_docker_on_its_standby(&self) {
         run(
             self.other(self.holder()),
-            "! docker ps; systemctl restart docker containerd docker.socket; ! docker ps",
+            "! docker ps && systemctl restart docker containerd docker.socket && ! docker ps",
         );
     }
 
@@ -110,7 +110,10 @@ impl Life {
             holder,
             "grep live-restore /etc/docker/daemon.json || sfha status | grep 'stopped with Docker'",
         );
-        run(holder, "! systemctl is-active docker; systemctl restart docker; docker start plain follower");
+        run(
+            holder,
+            "! systemctl is-active docker && systemctl restart docker && docker start plain follower",
+        );
         run(holder, "sfha status --wait 1m");
         assert_eq!(self.cluster.status(2).unwrap().services[0].failures, 0);
         assert_eq!(self.holder().index(), holder.index());
@@ -171,14 +174,6 @@ impl Life {
     /// Only the guard can end the containers. They then start on that node again, in spite of what the kill has left.
     fn has_its_holder_cut_off_while_all_hangs(&self) {
         let holder = self.holder();
-        // The failure may lose the last seconds, in which a container was removed.
-        let containers =
-            run(holder, "docker info --format '{{.DockerRootDir}}'").trim().to_owned() + "/containers";
-        let list = |node: &Node| node.sh(&format!("sfha volume run docker -- ls {containers}")).ok();
-        wait_until("the copy", MAX_WAIT, || {
-            list(self.other(holder)).is_some_and(|it| Some(it) == list(holder))
-        })
-        .unwrap();
         self.failure.set(Some(Instant::now()));
         run(holder, "pkill -STOP -x 'dockerd|containerd'");
         run(holder, "systemctl kill --kill-whom=main --signal=STOP sfha");
@@ -205,7 +200,7 @@ impl Life {
         let own = if other.index() == 1 { "own\n" } else { "" };
         assert_eq!(run(other, "docker ps --all --format '{{.Names}}'"), own);
         for node in [holder, other] {
-            run(node, "! findmnt --types btrfs | grep loop; systemctl restart docker; docker ps");
+            run(node, "test -z \"$(findmnt /srv)\"; systemctl restart docker; docker ps");
             is_clean(node);
         }
     }
@@ -217,10 +212,11 @@ impl Life {
         );
         self.step_of_docker("Docker on the standby", Self::starts_no_docker_on_its_standby);
         self.step_of_docker("a restart of Docker", Self::has_its_docker_restarted_by_its_owner);
-        self.step_of_docker("a new folder", Self::gets_a_container_that_writes_elsewhere);
         self.step_of_docker("a holder that hangs", Self::has_its_holder_cut_off_while_all_hangs);
         self.step_of_docker("a missing interface", Self::warns_of_an_interface_that_the_standby_lacks);
         self.step_of_docker("a reboot of the holder", Self::reboots_a_holder_with_a_unit_for_a_project);
+        // This comes after the reboot: systemd would fail to unmount the mount that the late disk hides.
+        self.step_of_docker("a new folder", Self::gets_a_container_that_writes_elsewhere);
     }
 }
 
