@@ -242,7 +242,7 @@ fn a_copy_that_shuts_down_with_its_primary_runs_until_that_has_stopped() {
 fn a_copy_that_shuts_down_just_before_its_primary_waits_for_it_afterwards() {
     two_copies(Script::nodes(3).db_on(1, Asynchronous).seeds(4)).run(|s| {
         s.ask_to_stop(2);
-        s.wait(ms(200));
+        s.within(secs(1), |s| s.core(3, |core| !core.state().is_in_sync("db", 2)));
         (1..=3).for_each(|node| s.stop_daemon(node));
         s.power_off(&[1, 2, 3]);
         (1..=3).for_each(|node| s.allow(Delay::Daemon(node)));
