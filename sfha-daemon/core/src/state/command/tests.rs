@@ -58,7 +58,7 @@ fn docker_needs_its_volume_the_newer_format_and_no_project_beside_it() {
     };
     let reason = |state: &ClusterState, command| state.after(&command).unwrap_err().details["reason"].clone();
     let (mut state, root) = (cluster(), Some(docker::DEFAULT_ROOT));
-    state.nodes.extend([2, 3].map(|id| (id, Node::new(&format!("n{id}"), [10, 100, 0, id as u8].into()))));
+    state.nodes.extend([2, 3].map(|id| (id, Node::new(format!("n{id}"), [10, 100, 0, id as u8].into()))));
     assert_eq!(reason(&state, add("docker", docker::UNIT, None)), "docker-volume");
     assert_eq!(reason(&state, add("other", "docker.service", root)), "volume-folder");
 
