@@ -288,6 +288,9 @@ col-role = ROLE
 col-vip = VIP
 col-interface = INTERFACE
 col-service = SERVICE
+col-project = PROJECT
+col-container = CONTAINER
+col-usage = PORTS AND USAGE
 col-unit = UNIT
 col-failures = FAILURES
 col-check = CHECK
@@ -689,17 +692,20 @@ error-invalid-parameter = Invalid value for “{ $parameter }”{ $value ->
         [group-no-interface] the new service has to start on this node, together with the VIP { $name }, for which the node has no interface. Correct the VIP, or create the interface.
         [group-not-ready] the new service has to start on this node, together with { $name }, which cannot run there now. The status gives the reason. Repair that first.
         [protect-whole] the service docker has all projects. To replicate another folder, use --include.
-        [include] --include is only for the service docker. Add --whole.
+        [include] --include is only for the service docker. To turn the services of your projects into it, add --whole.
         [include-folder] sfha cannot replicate a folder of the system, a share, or a folder that is or has a mount. Name a folder inside it.
-        [docker-volume] Docker only moves with its data. Run: sfha protect --whole
-        [docker-beside-project] a cluster cannot have both Docker itself and a single project as services, because Docker would only run on one node. Remove one kind first: sfha service remove NAME
+        [docker-volume] Docker only moves with its data. Run: sfha protect
+        [docker-beside-project] a cluster cannot have both Docker itself and a single project as services, because Docker would only run on one node. “sfha protect --whole” turns the projects into the service docker, and “sfha service remove docker” gives Docker back.
         [docker-release] all nodes have to be online and run this version of sfha. Start that node, or upgrade it.
-        [docker-missing] Docker is not installed there, or its /etc/docker/daemon.json cannot be read. Rootless Docker and the snap are not supported.
+        [docker-missing] Docker is not installed there, or its /etc/docker/daemon.json cannot be read. The snap is not supported.
+        [docker-rootless] a rootless Docker runs there ({ $name }), and sfha cannot move its containers. Start them in the system's Docker, and stop the rootless one.
+        [docker-elsewhere] this project or its files are on another node, and only this node's Docker would go on. Move it first: sfha failover { $name } --to { $node }
+        [docker-root-mount] { $name } is a mount point, whose place no volume can take. Stop Docker, move its files into a subfolder, and name that one in /etc/docker/daemon.json (data-root) or /etc/containerd/config.toml (root).
         [docker-swarm] its Docker is part of a Swarm, which cannot move to another node. Leave it first: docker swarm leave
-        [docker-driver] sfha cannot replicate the images of the storage driver { $name }. Use overlay2, or protect single projects: sfha protect
+        [docker-driver] sfha cannot replicate the images of the storage driver { $name }. Use overlay2, or protect single projects: sfha protect --each
         [docker-root-option] an option of dockerd sets its folder. Set it in /etc/docker/daemon.json instead: "data-root": "{ $name }"
         [docker-root] all nodes need the same folder for Docker's data. In /etc/docker/daemon.json there, set "data-root": "{ $name }", and restart Docker.
-        [docker-busy] containers run there, and Docker would only run on one node: { $name }. Stop them, or protect single projects: sfha protect
+        [docker-busy] containers run there, and Docker would only run on one node: { $name }. Stop them, or protect single projects: sfha protect --each
         [docker-holder] Docker runs on { $node }. Type the command there.
         [protect-folder] a project cannot be replicated from a folder of the system, or from one that has a mount. Move the project to a folder of its own.
         [protect-room] all volumes together need this much in /var/lib/sfha-volumes, and { $node } has less. Make room there, exclude folders (--exclude), or give each volume a smaller size (--size, at least 512M).
@@ -1279,7 +1285,7 @@ cmd-node-remove = Permanently remove a node from the cluster
 cmd-leave = Permanently leave the cluster
 cmd-secret = Secrets for sfha bootstrap
 cmd-secret-new = Print a new secret
-cmd-protect = Make the Compose projects of this server highly available
+cmd-protect = Make the containers of this server highly available
 cmd-bootstrap = Form or join a cluster, with the same command on every host
 cmd-apply = Make the cluster's configuration that of a file
 cmd-rotate-secrets = Renew the cluster's secret and Corosync's key
@@ -1419,10 +1425,11 @@ arg-service-start-timeout = Start timeout [if new: 30s]
 arg-service-stop-timeout = Stop timeout, before SIGKILL [if new: 20s]
 arg-service-parameter = Parameter of the agent or driver, not secret
 arg-service-cut-off-timeout = Time before SIGKILL on a node cut off [if new: 1500ms]
-arg-protect-folders = Folders of the projects [default: all projects that run here]
-arg-protect-whole = Protect Docker itself, with all its containers, as the service docker
+arg-protect-folders = Folders of the projects that each become a service [default: Docker itself is protected]
+arg-protect-each = Make a service of each project that runs here; the default once the cluster has such services
+arg-protect-whole = Turn the services of single projects into the service docker
 arg-protect-include = Folders that the service docker replicates whatever their size
-arg-protect-with = VIP that the projects go with [default: proposed in the plan]
+arg-protect-with = VIP that the containers go with [default: proposed in the plan]
 arg-protect-size = Fixed size of each volume [default: it grows with its data]
 arg-exclude = Folders that stay on each node, and are not replicated
 arg-service-local-data = Compose: each node is meant to have its own data
@@ -1578,14 +1585,14 @@ not-ready-remedy = { $reason ->
         [no-network] sfha creates it once the project runs. If it stays missing, free its subnet on that node, and stop the containers that use a network of that name.
         [no-volume] Create it there, with the same options: docker volume create { $name }
         [no-path] Copy it to that node.
-        [no-data] Mount it there, or copy its files. To run on that folder as it is, create the file { $name }/.sfha-accept there.
+        [no-data] Mount it there, or copy its files. If it is a folder that may stay empty, create the file { $name }/.sfha-accept there.
         [volume-elsewhere] The project waits for that node. To replicate its data, run “sfha service set { $service } --replicate”. If each node is meant to have its own data, use --local-data instead.
         [old-compose] Install Compose 2 there: the package docker-compose-v2 (Ubuntu) or docker-compose-plugin (Docker's repository).
         [too-few-processors] Lower “cpus” or “cpuset” in the Compose file, and restart the service.
         [no-runtime] Install it there, and add it to /etc/docker/daemon.json.
         [no-gpu] Install a GPU there, with its driver and its container toolkit.
-        [no-device] Attach it there, or remove it from “devices” in the Compose file.
-        [no-address] Remove that address from “ports” in the Compose file, and restart the service.
+        [no-device] Attach it there, or take it out of the container's settings.
+        [no-address] Publish the port on the VIP, or without an address, and create the container again.
         [old-docker] Upgrade Docker there: an older one may not read the data.
         [other-docker-setting] Set it there, in /etc/docker/daemon.json or /etc/containerd/config.toml. Remove the setting if it is null.
         [other-docker-root] Docker has another data-root there, with other files in a volume of that name. Move these files away.
@@ -2729,6 +2736,8 @@ hint-protect-few-nodes = Choose with ← →. Replicating files takes three node
 field-folders = Folders
 field-exclude = Excluded folders
 hint-exclude = Each node keeps its own files in these folders. Separate them with commas.
+field-include = Included folders
+hint-include = These folders are replicated whatever their size. Separate them with commas.
 field-more-folders = More folders
 hint-folders = The folders to replicate, separated by commas.
 field-size = Size
@@ -2888,11 +2897,12 @@ protect-no-address = none
 protect-replicated = replicated to the other nodes
 protect-no-data = none, or on shared storage
 protect-local = each node has its own
-protect-all = All Compose projects ({ $count })
+protect-all-docker = Docker and all its containers ({ $count })
+protect-all = Each Compose project as a service ({ $count })
 protect-any-vip = proposed in the plan
 field-projects = Projects
 hint-projects = Leave it empty for all projects that run here, or list their folders.
-protect-looking = Reading the projects and measuring their folders…
+protect-looking = Reading the containers and measuring their folders…
 protect-nothing = { $node } runs no project that sfha could add.
 protect-plan = These services of { $node } will move together with the { $kind ->
         [new] new VIP
@@ -2915,7 +2925,10 @@ protect-docker-folders = These folders are replicated ({ $size }): { $folders }.
 protect-docker-volume = Their volume takes { $size } on each of { $nodes }. The containers run during the copy, and then Docker restarts once. From then on, it only runs on one node. A failure can lose the last seconds of writes.
 protect-docker-more = These folders are added to the service docker ({ $size }): { $folders }. sfha copies them in the background, and then restarts Docker once.
 protect-docker-nothing = Docker is protected, and there is no folder to add.
+protect-docker-replaces = The service docker replaces these services, with their health checks and their snapshots: { $names }. No other node can take over until it has the new copy.
 protect-docker-lacks = On { $node }: { $why }. { $remedy }
+protect-docker-lacks-files = { $node } lacks the files of: { $names }. Their containers wait there until you mount or copy them.
+protect-docker-lacks-devices = { $node } lacks these devices: { $names }. Their containers stay down there until you attach them.
 protect-verdict = { $verdict ->
         [whole] Verdict: the whole of Docker is protected.
        *[partly] Verdict: Docker is protected in part.
@@ -2928,7 +2941,7 @@ protect-left = { $kind ->
         [excluded] Each node keeps its own files in: { $names }. A container waits where its folder is empty.
         [read-only] These paths are only read, and are not replicated. Copy them to the other servers: { $names }.
         [device] The other servers need these devices, too: { $names }.
-        [library] Shares, disks and large folders are not replicated: { $names }. On a server that lacks one, only its containers wait. To replicate a large folder, use --include.
+        [library] Shares, disks and large folders are not replicated: { $names }. To replicate a large folder, use --include.
         [project-folder] The containers of these projects move, but their Compose files stay behind: { $names }.
         [temporary] These one-off containers end when Docker restarts, and are not started again: { $names }.
         [docker-socket] What a container creates through Docker's socket stays behind: { $names }.
@@ -2939,6 +2952,7 @@ protect-left = { $kind ->
        *[unit] These programs stay behind, unless you add them as services: { $names }.
     }
 ask-protect = Protect these projects?
+ask-protect-docker = Protect this server?
 protect-progress = { $count }/{ $all } ready.
 protect-incomplete = sfha does not run these services: { $names }.
 protect-incomplete-next = The status gives the reasons. Then run sfha protect again to add what is missing.
@@ -3901,6 +3915,7 @@ operation-failed = { $title } has failed. { $problem ->
         [no-dependency] A service that it needs does not run. The application goes on without sfha.
         [not-imported] The files were not imported on { $nodes }. The service is removed, and the application goes on without sfha.
         [not-resumed] The service is removed, but { $nodes } was lost before it had started the project. Start it there with Compose.
+        [not-converted] The services of the projects are removed, but the service docker could not be added, so they run on { $nodes } without sfha. Once all nodes are online, run there: sfha protect
         [no-address] No node could serve the VIP.
         [not-stopped] The service has not stopped on { $nodes }. Its files are unchanged.
         [primary-lost] The copy on { $nodes } was lost or replaced first. The files are unchanged; choose a snapshot again.
@@ -3945,6 +3960,7 @@ driver-problem = { $problem ->
         [lacks-folder] waiting for the new folder { $names }, without which the service does not start there
         [no-folder] the files of { $names } are not on this node; put them back, or create the folder if it is meant to be empty. A service does not start again from empty folders alone
         [no-image] /var/lib/sfha-volumes/{ $names }.img is missing; mount its disk, or if it is lost for good, delete /var/lib/sfha/volumes/{ $names }.json to get a new copy
+        [no-disk] { $names } is not mounted, and would later hide the files; mount it, or take it out of /etc/fstab
         [folder-in-use] { $names } could go on writing to the old files; stop these programs, or leave the folder, while sfha replaces it
         [folder-changed] another program wrote to { $names } during the import; stop that program, because the application will no longer use this folder
         [open-parent] a parent folder lets in users whom the original keeps out, so the files are not shown on this node; give it the original's owner, mode and ACL: { $names }

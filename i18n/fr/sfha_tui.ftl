@@ -293,6 +293,9 @@ col-role = RÔLE
 col-vip = VIP
 col-interface = INTERFACE
 col-service = SERVICE
+col-project = PROJET
+col-container = CONTENEUR
+col-usage = PORTS ET CONSOMMATION
 col-unit = UNITÉ
 col-failures = ÉCHECS
 col-check = CONTRÔLE
@@ -705,17 +708,20 @@ error-invalid-parameter = Valeur refusée pour « { $parameter } »{ $value ->
         [group-no-interface] le nouveau service doit démarrer sur ce nœud avec la VIP { $name }, pour laquelle ce nœud n’a pas d’interface. Corrigez la VIP, ou créez l’interface.
         [group-not-ready] le nouveau service doit démarrer sur ce nœud avec { $name }, qui ne peut pas y tourner pour l’instant. L’état du cluster en donne la raison. Corrigez d’abord ce problème.
         [protect-whole] le service docker comprend déjà tous les projets. Pour répliquer un autre dossier, utilisez --include.
-        [include] --include ne vaut que pour le service docker. Ajoutez --whole.
+        [include] --include ne vaut que pour le service docker. Pour qu’il remplace les services de vos projets, ajoutez --whole.
         [include-folder] sfha ne réplique ni un dossier système, ni un partage, ni un dossier qui est ou contient un montage. Indiquez un de ses sous-dossiers.
-        [docker-volume] Docker ne bascule qu’avec ses données. Lancez : sfha protect --whole
-        [docker-beside-project] un cluster ne peut pas avoir pour services à la fois Docker et un projet isolé, car Docker ne tournerait que sur un nœud. Retirez d’abord l’un des deux : sfha service remove NOM
+        [docker-volume] Docker ne bascule qu’avec ses données. Lancez : sfha protect
+        [docker-beside-project] un cluster ne peut pas avoir pour services à la fois Docker et un projet isolé, car Docker ne tournerait que sur un nœud. « sfha protect --whole » regroupe les projets dans le service docker, et « sfha service remove docker » restitue Docker.
         [docker-release] tous les nœuds doivent être en ligne et exécuter cette version de sfha. Démarrez ce nœud, ou mettez-le à jour.
-        [docker-missing] Docker n’y est pas installé, ou son fichier /etc/docker/daemon.json est illisible. Docker rootless et le snap ne sont pas pris en charge.
+        [docker-missing] Docker n’y est pas installé, ou son fichier /etc/docker/daemon.json est illisible. Le snap n’est pas pris en charge.
+        [docker-rootless] un Docker rootless y tourne ({ $name }), et sfha ne peut pas basculer ses conteneurs. Lancez-les dans le Docker du système, puis arrêtez le Docker rootless.
+        [docker-elsewhere] ce projet ou ses fichiers sont sur un autre nœud, alors que seul le Docker de celui-ci continuerait de tourner. Basculez-le d’abord : sfha failover { $name } --to { $node }
+        [docker-root-mount] { $name } est un point de montage, qu’aucun volume ne peut remplacer. Arrêtez Docker, déplacez ses fichiers dans un sous-dossier, puis indiquez celui-ci dans /etc/docker/daemon.json (data-root) ou /etc/containerd/config.toml (root).
         [docker-swarm] son Docker appartient à un Swarm, qui ne peut pas changer de nœud. Quittez-le d’abord : docker swarm leave
-        [docker-driver] sfha ne peut pas répliquer les images du pilote de stockage { $name }. Utilisez overlay2, ou protégez les projets un par un : sfha protect
+        [docker-driver] sfha ne peut pas répliquer les images du pilote de stockage { $name }. Utilisez overlay2, ou protégez les projets un par un : sfha protect --each
         [docker-root-option] son dossier est défini par une option de dockerd. Indiquez-le plutôt dans /etc/docker/daemon.json : "data-root": "{ $name }"
         [docker-root] Docker doit garder ses données dans le même dossier sur tous les nœuds. Sur celui-ci, écrivez "data-root": "{ $name }" dans /etc/docker/daemon.json, puis redémarrez Docker.
-        [docker-busy] des conteneurs y tournent, alors que Docker ne tournerait plus que sur un nœud : { $name }. Arrêtez-les, ou protégez les projets un par un : sfha protect
+        [docker-busy] des conteneurs y tournent, alors que Docker ne tournerait plus que sur un nœud : { $name }. Arrêtez-les, ou protégez les projets un par un : sfha protect --each
         [docker-holder] Docker tourne sur { $node }. Tapez la commande sur ce nœud.
         [protect-folder] un projet ne peut pas être répliqué depuis un dossier système, ni depuis un dossier qui contient un montage. Placez-le dans un dossier à lui.
         [protect-room] c’est la place qu’exigent tous les volumes réunis dans /var/lib/sfha-volumes, et { $node } en a moins. Libérez-y de la place, excluez des dossiers (--exclude), ou réduisez la taille de chaque volume (--size, 512M au minimum).
@@ -1295,7 +1301,7 @@ cmd-node-remove = Retirer définitivement un nœud du cluster
 cmd-leave = Quitter définitivement le cluster
 cmd-secret = Secrets pour sfha bootstrap
 cmd-secret-new = Afficher un nouveau secret
-cmd-protect = Rendre hautement disponibles les projets Compose de ce serveur
+cmd-protect = Rendre hautement disponibles les conteneurs de ce serveur
 cmd-bootstrap = Former ou rejoindre un cluster, même commande sur chaque hôte
 cmd-apply = Aligner la configuration du cluster sur un fichier
 cmd-rotate-secrets = Renouveler le secret du cluster et la clé de Corosync
@@ -1435,8 +1441,9 @@ arg-service-start-timeout = Délai maximal de démarrage [à l’ajout : 30s]
 arg-service-stop-timeout = Délai maximal d’arrêt, avant SIGKILL [à l’ajout : 20s]
 arg-service-parameter = Paramètre de l’agent ou du pilote, non secret
 arg-service-cut-off-timeout = Délai avant SIGKILL sur un nœud isolé [à l’ajout : 1500ms]
-arg-protect-folders = Dossiers des projets [par défaut : tous ceux qui tournent ici]
-arg-protect-whole = Protéger Docker et tous ses conteneurs, dans le service docker
+arg-protect-folders = Dossiers des projets qui deviennent chacun un service [par défaut : Docker lui-même est protégé]
+arg-protect-each = Créer un service par projet qui tourne ici ; implicite si le cluster a déjà de tels services
+arg-protect-whole = Remplacer les services des projets par le service docker
 arg-protect-include = Dossiers que le service docker réplique quelle que soit leur taille
 arg-protect-with = VIP à laquelle les associer [par défaut : proposée dans le plan]
 arg-protect-size = Taille fixe de chaque volume [par défaut : il suit ses données]
@@ -1591,14 +1598,14 @@ not-ready-remedy = { $reason ->
         [no-network] sfha le crée dès que le projet tourne. S’il manque toujours, libérez son sous-réseau sur ce nœud, et arrêtez les conteneurs qui utilisent un réseau de ce nom.
         [no-volume] Créez-le sur ce nœud, avec les mêmes options : docker volume create { $name }
         [no-path] Copiez-le sur ce nœud.
-        [no-data] Montez-le sur ce nœud, ou copiez-y ses fichiers. Pour utiliser ce dossier tel quel, créez-y le fichier { $name }/.sfha-accept.
+        [no-data] Montez-le sur ce nœud, ou copiez-y ses fichiers. S’il s’agit d’un dossier qui peut rester vide, créez-y le fichier { $name }/.sfha-accept.
         [volume-elsewhere] Le projet attend cet autre nœud. Pour répliquer ses données, lancez « sfha service set { $service } --replicate ». Si chaque nœud doit avoir ses propres données, utilisez plutôt --local-data.
         [old-compose] Installez Compose 2 sur ce nœud : paquet docker-compose-v2 (Ubuntu) ou docker-compose-plugin (dépôt de Docker).
         [too-few-processors] Réduisez « cpus » ou « cpuset » dans le fichier Compose, puis redémarrez le service.
         [no-runtime] Installez-le sur ce nœud, et déclarez-le dans /etc/docker/daemon.json.
         [no-gpu] Installez un GPU sur ce nœud, avec son pilote et ses outils pour conteneurs.
-        [no-device] Branchez-le sur ce nœud, ou retirez-le de « devices » dans le fichier Compose.
-        [no-address] Retirez cette adresse de « ports » dans le fichier Compose, puis redémarrez le service.
+        [no-device] Branchez-le sur ce nœud, ou retirez-le des réglages du conteneur.
+        [no-address] Publiez le port sur la VIP, ou sans adresse, puis recréez le conteneur.
         [old-docker] Mettez-y Docker à jour : une version plus ancienne risque de ne pas lire les données.
         [other-docker-setting] Ajoutez-y ce réglage, dans /etc/docker/daemon.json ou /etc/containerd/config.toml. S’il vaut null, supprimez-le.
         [other-docker-root] Docker y a un autre data-root, avec d’autres fichiers dans un volume du même nom. Déplacez ces fichiers.
@@ -2746,6 +2753,8 @@ hint-protect-few-nodes = Choisissez avec ← →. La réplication des fichiers e
 field-folders = Dossiers
 field-exclude = Dossiers exclus
 hint-exclude = Chaque nœud y garde ses propres fichiers. Séparez les dossiers par des virgules.
+field-include = Dossiers inclus
+hint-include = Ces dossiers sont répliqués quelle que soit leur taille. Séparez-les par des virgules.
 field-more-folders = Dossiers à ajouter
 hint-folders = Les dossiers à répliquer, séparés par des virgules.
 field-size = Taille
@@ -2905,11 +2914,12 @@ protect-no-address = aucune
 protect-replicated = répliquées sur les autres nœuds
 protect-no-data = aucune, ou sur un stockage partagé
 protect-local = propres à chaque nœud
-protect-all = Tous les projets Compose ({ $count })
+protect-all-docker = Docker et tous ses conteneurs ({ $count })
+protect-all = Un service par projet Compose ({ $count })
 protect-any-vip = proposée dans le plan
 field-projects = Projets
 hint-projects = Laissez vide pour tous les projets qui tournent ici, ou énumérez leurs dossiers.
-protect-looking = Lecture des projets et mesure de leurs dossiers…
+protect-looking = Lecture des conteneurs et mesure de leurs dossiers…
 protect-nothing = { $node } n’exécute aucun projet que sfha puisse ajouter.
 protect-plan = Ces services de { $node } basculeront ensemble avec la { $kind ->
         [new] nouvelle VIP
@@ -2932,7 +2942,10 @@ protect-docker-folders = Ces dossiers sont répliqués ({ $size }) : { $folders
 protect-docker-volume = Leur volume occupe { $size } sur chacun de ces nœuds : { $nodes }. Les conteneurs tournent pendant la copie, puis Docker redémarre une fois. Il ne tourne ensuite que sur un nœud. Une panne peut faire perdre les dernières secondes d’écriture.
 protect-docker-more = Ces dossiers sont ajoutés au service docker ({ $size }) : { $folders }. sfha les copie en arrière-plan, puis redémarre Docker une fois.
 protect-docker-nothing = Docker est protégé, et il n’y a aucun dossier à ajouter.
+protect-docker-replaces = Le service docker remplace ces services, dont les contrôles de santé et les instantanés disparaissent : { $names }. Aucun autre nœud ne peut prendre le relais avant d’avoir reçu la nouvelle copie.
 protect-docker-lacks = Sur { $node } : { $why }. { $remedy }
+protect-docker-lacks-files = Il manque à { $node } les fichiers de : { $names }. Les conteneurs concernés y attendront que vous les montiez ou les copiiez.
+protect-docker-lacks-devices = Il manque à { $node } ces périphériques : { $names }. Les conteneurs concernés n’y démarreront pas tant que vous ne les aurez pas branchés.
 protect-verdict = { $verdict ->
         [whole] Verdict : Docker est entièrement protégé.
        *[partly] Verdict : Docker n’est protégé qu’en partie.
@@ -2945,7 +2958,7 @@ protect-left = { $kind ->
         [excluded] Chaque nœud garde ses propres fichiers dans : { $names }. Un conteneur attend si son dossier y est vide.
         [read-only] Ces chemins, seulement lus, ne sont pas répliqués. Copiez-les sur les autres serveurs : { $names }.
         [device] Les autres serveurs doivent aussi avoir ces périphériques : { $names }.
-        [library] Les partages, les disques et les gros dossiers ne sont pas répliqués : { $names }. Sur un serveur où l’un d’eux manque, seuls ses conteneurs attendent. Pour répliquer un gros dossier, utilisez --include.
+        [library] Les partages, les disques et les gros dossiers ne sont pas répliqués : { $names }. Pour répliquer un gros dossier, utilisez --include.
         [project-folder] Les conteneurs de ces projets basculent, mais pas leurs fichiers Compose : { $names }.
         [temporary] Ces conteneurs ponctuels s’arrêtent au redémarrage de Docker, et ne sont pas relancés : { $names }.
         [docker-socket] Ce qu’un conteneur crée par le socket de Docker ne bascule pas : { $names }.
@@ -2956,6 +2969,7 @@ protect-left = { $kind ->
        *[unit] Ces programmes ne basculent que si vous en faites des services : { $names }.
     }
 ask-protect = Protéger ces projets ?
+ask-protect-docker = Protéger ce serveur ?
 protect-progress = Prêts : { $count }/{ $all }.
 protect-incomplete = sfha n’exécute pas ces services : { $names }.
 protect-incomplete-next = L’état du cluster en donne les raisons. Relancez ensuite sfha protect pour ajouter ce qui manque.
@@ -3919,6 +3933,7 @@ operation-failed = { $title } : échec. { $problem ->
         [no-dependency] Un service dont il dépend ne tourne pas. L’application continue sans sfha.
         [not-imported] L’import des fichiers a échoué sur { $nodes }. Le service est retiré, et l’application continue sans sfha.
         [not-resumed] Le service est retiré, mais { $nodes } a été perdu avant d’avoir démarré le projet. Démarrez-le sur ce nœud avec Compose.
+        [not-converted] Les services des projets sont retirés, mais le service docker n’a pas pu être ajouté : les projets tournent sur { $nodes } sans sfha. Quand tous les nœuds seront en ligne, lancez-y : sfha protect
         [no-address] Aucun nœud n’a pu porter la VIP.
         [not-stopped] Le service ne s’est pas arrêté sur { $nodes }. Ses fichiers sont inchangés.
         [primary-lost] La copie de { $nodes } a été perdue ou remplacée entre-temps. Les fichiers sont inchangés ; choisissez de nouveau un instantané.
@@ -3963,6 +3978,7 @@ driver-problem = { $problem ->
         [lacks-folder] attend le nouveau dossier { $names }, sans lequel le service n’y démarre pas
         [no-folder] les fichiers de { $names } ne sont pas sur ce nœud ; remettez-les en place, ou créez le dossier s’il doit être vide. Un service ne redémarre pas si tous ses dossiers sont vides
         [no-image] /var/lib/sfha-volumes/{ $names }.img est introuvable ; montez son disque ou, s’il est définitivement perdu, supprimez /var/lib/sfha/volumes/{ $names }.json pour obtenir une nouvelle copie
+        [no-disk] { $names } n’est pas monté, et masquerait ensuite les fichiers ; montez-le, ou retirez-le de /etc/fstab
         [folder-in-use] les anciens fichiers pourraient encore être modifiés par { $names } ; arrêtez ces programmes, ou quittez le dossier, le temps que sfha le remplace
         [folder-changed] un autre programme a écrit dans { $names } pendant l’import ; arrêtez-le, car l’application n’utilisera plus ce dossier
         [open-parent] un dossier parent admet des utilisateurs que l’original refuse, et les fichiers restent donc masqués sur ce nœud ; donnez-lui le propriétaire, le mode et les ACL de l’original : { $names }

@@ -13,6 +13,8 @@ use crate::code::codes;
 pub struct Found {
     /// Projects first, then databases, then units. None is in the cluster yet.
     pub candidates: Vec<Candidate>,
+    /// How many containers run; `null` if Docker does not answer.
+    pub containers: Option<usize>,
     /// For a new VIP: an address of the nodes' common network for which no host answers, as `ADDRESS/PREFIX`.
     pub lan_address: Option<String>,
     /// The same in the mesh.
@@ -80,7 +82,7 @@ pub struct ServiceLogLine {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Inspected {
-    /// Those of a Compose project, on its holder.
+    /// Those of a Compose project or of the service `docker`, on its holder.
     pub containers: Vec<Container>,
     /// The last one in the history, even if the service has started since.
     pub last_failure: Option<LastFailure>,
@@ -90,6 +92,8 @@ pub struct Inspected {
 pub struct Container {
     /// Its service in the project, or its name in the service `docker`.
     pub service: String,
+    /// In the service `docker`, the name of its Compose project; `null` if it has none.
+    pub project: Option<String>,
     pub image: String,
     pub state: ContainerState,
     /// Unix time in seconds.

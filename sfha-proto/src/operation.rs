@@ -154,6 +154,9 @@ codes! {
         /// The service was removed, but its last holder was lost before that node had started the Compose project
         /// again.
         NotResumed = "not-resumed",
+        /// The services of the projects were removed, but the service `docker` could not take their place. The projects
+        /// run without sfha.
+        NotConverted = "not-converted",
         NotStopped = "not-stopped",
         /// The primary was lost before its files were changed.
         PrimaryLost = "primary-lost",

@@ -12,7 +12,7 @@ use crate::volume::FolderUsers;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ProtectParams {
-    /// The folders of the projects to protect; default: all projects that run on this node.
+    /// The folders of the projects that each become a service.
     pub folders: Vec<String>,
     /// The name of an existing VIP that the projects go with.
     pub with: Option<String>,
@@ -22,7 +22,11 @@ pub struct ProtectParams {
     pub size_bytes: Option<u64>,
     /// Folders that are not replicated: each node has its own.
     pub exclude: Vec<String>,
-    /// Protect Docker itself, as the service `docker`. That is the default if the cluster has this service.
+    /// Each project that runs on this node becomes a service. That is the default if the cluster has such services.
+    /// Otherwise the default is to protect Docker itself, as the service `docker`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub each: bool,
+    /// The service `docker` takes the place of the services of single projects.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub whole: bool,
     /// Folders that the service `docker` replicates whatever their size, also if no container mounts them.
@@ -60,6 +64,10 @@ pub struct ProtectPlan {
     #[serde(default)]
     #[schemars(extend("since" = crate::compat::V0_6))]
     pub verdict: Option<ProtectVerdict>,
+    /// The services that are removed, because the service `docker` takes their place.
+    #[serde(default)]
+    #[schemars(extend("since" = crate::compat::V0_6))]
+    pub replaces: Vec<String>,
     /// What the other nodes lack for some containers of the service `docker`.
     #[serde(default)]
     #[schemars(extend("since" = crate::compat::V0_6))]

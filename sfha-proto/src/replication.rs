@@ -171,6 +171,8 @@ codes! {
         /// This node had a copy of the volume, but its image file is gone. The code is followed by a colon and the name
         /// of the volume.
         NoImage = "no-image",
+        /// A folder is on a disk of `/etc/fstab` that is not mounted. The code is followed by a colon and its mount point.
+        NoDisk = "no-disk",
         /// Other programs could keep writing to a folder that sfha has to replace. The code is followed by a colon and
         /// the names of these programs.
         FolderInUse = "folder-in-use",

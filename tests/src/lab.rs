@@ -53,7 +53,7 @@ use anyhow::{Context, Result, anyhow, ensure};
 use nix::mount::{MsFlags, mount};
 
 pub use address::Address;
-pub use bare::{Debian, bare_debian, debian_13_with_services, machine_system};
+pub use bare::{Debian, bare_debian, debian_13_with_services, debian_14_with_docker, machine_system};
 pub use cgroup::limit_cpu_of;
 pub use client::Client;
 pub use exec::Task;

@@ -4,6 +4,7 @@
 //! another daemon can take over at any moment. It may then repeat the last [`Order`].
 
 mod addition;
+mod conversion;
 mod drill;
 mod failed_trials;
 mod precopy;
@@ -30,7 +31,7 @@ use crate::cluster::Cluster;
 use crate::ids::NodeId;
 use crate::state::ClusterState;
 use crate::state::command::Command;
-use crate::state::operation::{Change, End, Operation, Precopy, Task};
+use crate::state::operation::{Change, Conversion, End, Operation, Precopy, Task};
 use crate::time::Time;
 
 /// An operation gives up when it has seen nothing but trouble for this long.
@@ -60,6 +61,14 @@ pub enum Order {
     Precopy {
         command: Box<Command>,
         origins: BTreeMap<String, String>,
+    },
+    /// As `Precopy`, out of the volumes that a conversion replaces, and into the new one.
+    PrecopyBoth(Box<Conversion>),
+    /// Create the containers of these Compose projects on this node, as Compose would without sfha. Unless this order
+    /// `starts` them, the service `docker` will.
+    CreateContainers {
+        units: Vec<String>,
+        starts: bool,
     },
     /// Start the Compose project of `unit` on this node, as Compose would without sfha.
     Resume {
@@ -184,6 +193,8 @@ impl Runner {
         let verdict = match &operation.task {
             // A refusal does not end a drill, which still has to move its group back.
             Task::Drill(task) => self.drill(&facts, task),
+            // Nor does it end a conversion, which still has to start its containers.
+            Task::Convert(task) => self.convert(&facts, task),
             _ if refusal.is_some() => Verdict::Fail(OperationProblem::Refused, Vec::new()),
             Task::Add(task) => self.add(&facts, task),
             Task::Remove(precopy) => self.remove(&facts, precopy),
@@ -234,6 +245,7 @@ fn undo(state: &ClusterState, name: &str, task: &Task) -> Option<Command> {
             .map(|name| Command::RemoveVip { name }),
         Task::Restore(task) => task.must_start.then(|| restore::set_stopped(name, false)),
         Task::Remove(_) | Task::Resume { .. } | Task::RestartCopies(_) | Task::Drill(_) => None,
+        Task::Convert(_) => None,
     }
 }
 

@@ -58,6 +58,7 @@ mod survey;
 mod tests;
 pub(crate) mod tree;
 mod upkeep;
+mod view;
 
 pub use self::image::length_for;
 pub use crate::plan::volume::folder::{Content, first_unrestored};

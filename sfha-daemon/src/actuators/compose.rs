@@ -75,6 +75,7 @@ pub use data::Data;
 pub(crate) use data::may_hold_data;
 use inputs::Inputs;
 pub(crate) use inputs::{content, variables};
+pub(crate) use keeper::idle_container;
 pub use keeper::remove_keepers;
 use model::{Model, Unread};
 pub(crate) use mounts::{Storage, on_host, resolved, storage_of};
@@ -306,7 +307,7 @@ impl Project {
         }
         let down = BTreeSet::from_iter(record.stops.keys().chain(&record.held).cloned());
         match model.ok().filter(|model| last.is_some_and(|it| it.has_files_of(model))) {
-            Some(model) if model.start_unconfined(&down).await => Ok(()),
+            Some(model) if model.up_unconfined("--detach", &down).await => Ok(()),
             Some(_) => {
                 // Compose gives up at one broken container, and leaves those that depend on it.
                 let all = docker::containers(&self.folder).await.unwrap_or_default();
@@ -321,6 +322,29 @@ impl Project {
             }
             None => Err(invalid("folder", &self.folder, "project-changed")),
         }
+    }
+
+    /// As [`Self::resume`], but starts nothing. Returns the IDs of the containers that are meant to run, the oldest first.
+    /// If Compose fails, or a reboot has deleted what sfha knew of the project, these are the containers that it had.
+    ///
+    /// # Errors
+    /// Docker does not answer.
+    pub async fn create_unconfined(&self) -> std::io::Result<Vec<String>> {
+        let (model, last) = (Model::read(&self.folder).await, self.noted::<Version>(Note::LastVersion));
+        let record: Record = self.noted(Note::Record).unwrap_or_default();
+        if record.is_removed() {
+            return Ok(Vec::new());
+        }
+        let down = BTreeSet::from_iter(record.stops.keys().chain(&record.held).cloned());
+        match model.ok().filter(|model| last.is_some_and(|it| it.has_files_of(model))) {
+            Some(model) if model.up_unconfined("--no-start", &down).await => {}
+            _ => warn!(
+                project = self.folder,
+                "the containers lack their restart policies until Compose creates them again"
+            ),
+        }
+        let all = docker::containers(&self.folder).await?;
+        Ok(all.into_iter().rev().filter(|it| !down.contains(it.service())).map(|it| it.id).collect())
     }
 
     /// Whether each running container that has a `healthcheck` has passed it.

@@ -25,13 +25,16 @@ mod admission;
 mod end;
 mod library;
 mod needs;
+mod projects;
 mod readiness;
 mod run;
 mod setup;
+mod spares;
 mod tracker;
 
 pub use admission::{RUNTIME, stand_in_for_runtime};
 pub use needs::{Bind, Needs, Uses};
+pub use projects::take_projects;
 pub use readiness::{Findings, Survey, survey, watch};
 pub use setup::Setup;
 

@@ -16,6 +16,7 @@ use sfha_proto::{ErrorCode, Failure};
 use crate::inspect::find::Taken;
 use crate::inspect::log::{Cursor, Range};
 use crate::inspect::{Task, addresses};
+use crate::io::docker;
 use crate::io::systemd::Systemd;
 use crate::lifecycle::runtime::Runtime;
 use crate::peers::inspect::{Question, silent};
@@ -31,10 +32,15 @@ pub async fn find(runtime: &Runtime, systemd: &Systemd) -> Result<Found, Failure
     let state = runtime.core.state();
     let online = status(runtime).nodes.iter().filter(|it| it.online).map(|it| it.id).collect();
     let task = Task::Find(Taken::of(&state));
-    let (candidates, on_lan) =
-        tokio::join!(task.run(systemd), addresses::on_lan(&state, runtime.node.me, &online));
+    let (candidates, on_lan, running) = tokio::join!(
+        task.run(systemd),
+        addresses::on_lan(&state, runtime.node.me, &online),
+        tokio::time::timeout(docker::QUICK_TIMEOUT, docker::list_of_running()),
+    );
+    let containers =
+        running.ok().and_then(Result::ok).map(|all| all.iter().filter(|it| !it.is_keeper()).count());
     let [lan_address, mesh_address] = [on_lan, addresses::in_mesh(&state)].map(|it| Some(it?.to_string()));
-    Ok(Found { candidates: candidates?, lan_address, mesh_address })
+    Ok(Found { candidates: candidates?, containers, lan_address, mesh_address })
 }
 
 pub async fn log(runtime: &Runtime, params: LogParams) -> Result<ServiceLog, Failure> {

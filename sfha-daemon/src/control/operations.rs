@@ -125,7 +125,7 @@ pub(super) async fn remove(runtime: &Runtime, params: NameParams) -> Result<Begu
 }
 
 pub(super) async fn remove_at_once(runtime: &Runtime, params: NameParams) -> Result<(), Failure> {
-    if cancel(runtime, &params.name, |task| matches!(task, Task::Add(_))).await? {
+    if cancel(runtime, &params.name, Task::is_addition).await? {
         return Ok(());
     }
     examine::submit(runtime, Command::RemoveService { name: params.name }).await
@@ -155,7 +155,11 @@ async fn cancel(runtime: &Runtime, name: &str, is_meant: fn(&Task) -> bool) -> R
     }
 }
 
-async fn begin(runtime: &Runtime, name: &str, task: (Task, Option<Command>)) -> Result<Begun, Failure> {
+pub(super) async fn begin(
+    runtime: &Runtime,
+    name: &str,
+    task: (Task, Option<Command>),
+) -> Result<Begun, Failure> {
     let state = runtime.core.state();
     let change = operation::begin(&state, name, state.operations.get(name), runtime.core.author(), task)?;
     let id = change.operation.as_ref().map(|it| it.id);

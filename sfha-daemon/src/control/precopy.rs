@@ -45,7 +45,17 @@ pub async fn poll(
     next: &ClusterState,
     origins: &BTreeMap<String, String>,
 ) -> Result<Precopy, Failure> {
-    let answers = requests(runtime, next, origins).into_iter().map(|(node, name, request)| async move {
+    // A new volume may copy from the plain folders that the removed ones prepare.
+    let (out, into) =
+        requests(runtime, next, origins).into_iter().partition(|it| matches!(it.2, Request::PrecopyOut));
+    match poll_each(runtime, out).await? {
+        progress if progress.nodes.is_empty() => poll_each(runtime, into).await,
+        progress => Ok(progress),
+    }
+}
+
+async fn poll_each(runtime: &Runtime, all: Vec<(NodeId, String, Request)>) -> Result<Precopy, Failure> {
+    let answers = all.into_iter().map(|(node, name, request)| async move {
         match timeout(ANSWER_TIMEOUT, ask_if_known(runtime, node, &name, request))
             .await
             .map_err(|_| ErrorCode::TimedOut)??

@@ -23,7 +23,8 @@ use crate::lifecycle::runtime::Runtime;
 
 pub async fn run(runtime: &Runtime, wishes: ProtectParams) -> Result<ProtectPlan, Failure> {
     let state = runtime.core.state();
-    if wishes.whole || state.docker().is_some() {
+    let is_each = wishes.each || !wishes.folders.is_empty() || !state.project_services().is_empty();
+    if wishes.whole || state.docker().is_some() || !is_each {
         return whole::run(runtime, &state, &wishes).await;
     }
     if let Some(folder) = wishes.include.first() {

@@ -13,7 +13,7 @@ use crate::io::docker::{self, Container, Health, Phase};
 /// A cursor has a position for each, and has to fit into a request between nodes.
 const MAX_CONTAINERS: usize = 200;
 
-/// Sorted by their titles. `None` if Docker does not answer.
+/// Sorted by their projects and their titles. `None` if Docker does not answer.
 pub async fn of(unit: &str) -> Option<Vec<Container>> {
     let read = async {
         match ServiceKind::of(unit) {
@@ -23,8 +23,11 @@ pub async fn of(unit: &str) -> Option<Vec<Container>> {
         }
     };
     let mut all = tokio::time::timeout(DOCKER_TIMEOUT, read).await.ok()?.ok()?;
+    all.retain(|it| !it.is_keeper());
     all.truncate(MAX_CONTAINERS);
-    all.sort_by(|a, b| (title(unit, a), a.number()).cmp(&(title(unit, b), b.number())));
+    all.sort_by(|a, b| {
+        (a.project(), title(unit, a), a.number()).cmp(&(b.project(), title(unit, b), b.number()))
+    });
     Some(all)
 }
 
@@ -51,6 +54,8 @@ fn describe(unit: &str, container: &Container) -> inspect::Container {
     let group = cgroups::of_process(seen.pid);
     inspect::Container {
         service: title(unit, container).to_owned(),
+        project: Some(container.project().to_owned())
+            .filter(|it| !it.is_empty() && ServiceKind::of(unit) == ServiceKind::Docker),
         image: container.image_name().to_owned(),
         // Docker writes the year 1 for "never".
         started_at: seen.started_at.parse().ok().map(Timestamp::as_second).filter(|it| *it > 0),

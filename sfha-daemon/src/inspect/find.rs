@@ -73,8 +73,8 @@ pub async fn candidates(mut taken: Taken) -> Result<Vec<Candidate>> {
 }
 
 async fn projects(taken: &Taken, ports: &Ports) -> Vec<Candidate> {
-    // sfha runs projects through this socket only.
-    if !Path::new(docker::SOCKET).exists() {
+    // sfha runs projects through this socket only. The service `docker` has all of them.
+    if !Path::new(docker::SOCKET).exists() || taken.units.contains(sfha_core::config::docker::UNIT) {
         return Vec::new();
     }
     let containers = timeout(DOCKER_TIMEOUT, docker::containers_of_all_projects()).await;

@@ -161,6 +161,16 @@ impl Container {
         self.host_config.auto_remove || self.label("com.docker.compose.oneoff") == "True"
     }
 
+    /// Whether sfha runs it, only to keep something from a prune.
+    pub fn is_keeper(&self) -> bool {
+        !self.label(KEEPER_MARK).is_empty()
+    }
+
+    /// The name of its Compose project; empty if it has none.
+    pub fn project(&self) -> &str {
+        self.label(PROJECT_LABEL)
+    }
+
     /// The paths of its devices on this node.
     pub fn devices(&self) -> impl Iterator<Item = &str> {
         let all = self.host_config.devices.as_array().into_iter().flatten();
@@ -309,7 +319,7 @@ pub async fn containers_of_all_projects() -> io::Result<Vec<Container>> {
 /// The names of the running containers that neither Compose nor sfha has started.
 pub async fn containers_without_project() -> io::Result<Vec<String>> {
     let all = list_of_running().await?;
-    let others = all.iter().filter(|it| it.folder().is_empty() && it.label(KEEPER_MARK).is_empty());
+    let others = all.iter().filter(|it| it.folder().is_empty() && !it.is_keeper());
     Ok(others.map(|it| it.name().to_owned()).collect())
 }
 
@@ -357,6 +367,10 @@ impl Listed {
 
     pub fn label(&self, name: &str) -> &str {
         self.labels.get(name).map_or("", String::as_str)
+    }
+
+    pub fn is_keeper(&self) -> bool {
+        !self.label(KEEPER_MARK).is_empty()
     }
 
     /// Its TCP and UDP ports on this node.
@@ -551,10 +565,20 @@ pub async fn remove(id: &str) -> io::Result<()> {
 
 /// Creates a container from its `description`, and starts it.
 pub async fn run(name: &str, description: &Value) -> io::Result<()> {
-    let path = format!("/containers/create?name={name}");
+    start(&create(name, description).await?).await
+}
+
+/// Returns the ID of the new container.
+pub async fn create(name: &str, description: &Value) -> io::Result<String> {
+    let path = format!("/containers/create?name={}", escaped(name));
     let created = call(Method::POST, &path, &description.to_string(), CHANGE_TIMEOUT).await?;
-    created.ok_or_else(|| io::Error::other("no such image"))?;
-    start(name).await
+    let created: Value = serde_json::from_str(&created.ok_or_else(|| io::Error::other("no such image"))?)?;
+    Ok(created["Id"].as_str().unwrap_or(name).to_owned())
+}
+
+/// All that Docker knows of a container, with the secrets of its environment.
+pub async fn described(id: &str) -> io::Result<Option<Value>> {
+    get(&format!("/containers/{id}/json")).await
 }
 
 /// Its volumes stay.

@@ -8,10 +8,14 @@ use jiff::Timestamp;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
+use sfha_core::config::ServiceKind;
 use sfha_proto::documents::{self, Health, Nodes, Resources, Version, versioned};
 use sfha_proto::history::HistoryParams;
-use sfha_proto::message::{FailoverParams, MaintenanceParams, NodeParams, ResourceMaintenanceParams, method};
-use sfha_proto::status::ClusterStatus;
+use sfha_proto::inspect::Inspected;
+use sfha_proto::message::{
+    FailoverParams, MaintenanceParams, NameParams, NodeParams, ResourceMaintenanceParams, method,
+};
+use sfha_proto::status::{ClusterStatus, ServiceStatus};
 use sfha_proto::{ErrorCode, Failure};
 
 use crate::cli::{
@@ -248,7 +252,16 @@ async fn run_task(global: &Global, task: Option<Task>) -> Result<(), Problem> {
 }
 
 async fn print_status(global: &Global) -> Result<(), Problem> {
-    show_status(global, &status(global).await?)
+    let status = status(global).await?;
+    show_status(global, &status)?;
+    let is_docker =
+        |it: &&ServiceStatus| ServiceKind::of(&it.unit) == ServiceKind::Docker && it.holder.is_some();
+    let Some(docker) = status.services.iter().find(is_docker).filter(|_| !global.json) else { return Ok(()) };
+    // This comes last, so that a Docker that hangs delays nothing else. A user who may only read gets no list.
+    let params = NameParams { name: docker.name.clone() };
+    let found: Inspected =
+        session(global).call(method::SERVICE_INSPECT, &params, READ_TIMEOUT).await.unwrap_or_default();
+    show(global, &found, |found, paint| show::containers(&found.containers, paint))
 }
 
 fn show_status(global: &Global, status: &ClusterStatus) -> Result<(), Problem> {

@@ -272,7 +272,9 @@ pub struct ProtectArgs {
     pub size: Option<u64>,
     #[arg(long, value_name = t!("value-folders"), value_delimiter = ',', help = t!("arg-exclude"))]
     pub exclude: Vec<PathBuf>,
-    #[arg(long, conflicts_with = "folders", help = t!("arg-protect-whole"))]
+    #[arg(long, conflicts_with = "include", help = t!("arg-protect-each"))]
+    pub each: bool,
+    #[arg(long, conflicts_with_all = ["folders", "each"], help = t!("arg-protect-whole"))]
     pub whole: bool,
     #[arg(long, value_name = t!("value-folders"), value_delimiter = ',', help = t!("arg-protect-include"))]
     pub include: Vec<PathBuf>,

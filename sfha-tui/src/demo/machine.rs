@@ -44,6 +44,7 @@ pub fn found(state: &ClusterState) -> Found {
         candidates: candidates
             .filter(|new| state.services.values().all(|it| spelled(&it.unit, true) != new.unit))
             .collect(),
+        containers: None,
         lan_address: free("192.0.2"),
         mesh_address: free("10.100.0"),
     }

@@ -75,6 +75,7 @@ impl World {
         let failed_at = self.started.0.as_second() - FAILURE_AGE_S;
         let container = |(service, image): (&str, &str)| Container {
             service: service.to_owned(),
+            project: None,
             image: image.to_owned(),
             state: ContainerState::Running,
             started_at: Some(failed_at + 4),

@@ -1,8 +1,11 @@
 //! Numbers, sizes, durations and dates in both languages.
 
+use std::path::Path;
+
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
+use crate::text::escape::visible;
 use crate::text::i18n::{Lang, current};
 use crate::text::t;
 
@@ -154,10 +157,34 @@ pub fn seconds_since(rfc3339: &str, now: Timestamp) -> Option<i64> {
     Some(now.as_second() - rfc3339.parse::<Timestamp>().ok()?.as_second())
 }
 
+/// A short list of paths: none that is inside another one, and those of one folder together, as in `/srv/{a, b}`.
+pub fn paths<'a>(all: impl IntoIterator<Item = &'a String>) -> String {
+    let mut all = Vec::from_iter(all.into_iter().map(Path::new));
+    all.sort_unstable();
+    all.dedup_by(|inner, outer| inner.starts_with(outer));
+    all.sort_by_key(|it| it.parent());
+    let groups = all.chunk_by(|one, next| one.parent() == next.parent()).map(|group| {
+        let folder = group[0].parent().filter(|it| group.len() > 2 && it.parent().is_some());
+        let names = group.iter().map(|it| folder.and_then(|top| it.strip_prefix(top).ok()).unwrap_or(it));
+        let names = Vec::from_iter(names.map(|it| it.to_string_lossy())).join(", ");
+        folder.map(|it| format!("{}/{{{names}}}", it.display())).unwrap_or(names)
+    });
+    visible(&Vec::from_iter(groups).join(", "))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::text::i18n;
+
+    #[test]
+    fn paths_of_one_folder_share_its_name() {
+        let all = "/pool/c /pool/a /pool/a/new /pool/b/inner /pool/d /srv/a /srv/b /x /y /z";
+        assert_eq!(
+            paths(&Vec::from_iter(all.split(' ').map(str::to_owned))),
+            "/x, /y, /z, /pool/{a, c, d}, /pool/b/inner, /srv/a, /srv/b"
+        );
+    }
 
     #[test]
     fn numbers_follow_the_language() {

@@ -18,6 +18,7 @@ use crate::text::{format, t};
 pub mod alerts;
 pub mod carrier;
 pub mod changes;
+pub mod containers;
 pub mod conversion;
 pub mod copies;
 pub mod drill;

@@ -20,10 +20,13 @@ const CACHED: &str = "ca-certificates corosync nftables man-db bash-completion";
 const SERVICES: &str = "ca-certificates,corosync,nftables,iproute2,procps,busybox,postgresql,redis-server,\
                         docker.io,docker-cli,docker-compose,docker-registry,podman,runc,btrfs-progs";
 
+/// The same, with Docker alone.
+const DOCKER: &str = "ca-certificates,corosync,nftables,iproute2,procps,busybox,docker.io,docker-cli,docker-compose,btrfs-progs";
+
 /// What an emulated machine has: a kernel, three managers of its network, and a server's programs.
 const MACHINE: &str = "linux-image-amd64,udev,kmod,e2fsprogs,openssh-server,ifupdown,network-manager,ca-certificates,\
                        corosync,nftables,iproute2,procps,busybox,postgresql-15,docker.io,docker-compose,apparmor,\
-                       btrfs-progs,wireguard-tools";
+                       btrfs-progs,wireguard-tools,nfs-kernel-server";
 
 /// Gives Debian 13 the PostgreSQL of Debian 12, which an upgraded server keeps. Both can then have one database.
 const OLD_SOURCE: &str =
@@ -62,6 +65,13 @@ pub fn debian_13_with_services(kept: &Path) -> Result<PathBuf> {
         &[&download()],
         kept,
     )
+}
+
+/// The root of Debian's next release, which has the newest Docker of its archive.
+pub fn debian_14_with_docker(kept: &Path) -> Result<PathBuf> {
+    // Its signed lists expire within a week, and a mirror may be an older snapshot.
+    let any_age = r#"--aptopt=Acquire::Check-Valid-Until "false""#;
+    make("debian-14-docker", "forky", &format!("{INSTALLED},{DOCKER}"), &[any_age], kept)
 }
 
 /// The root of a Debian that boots on an [emulated machine](super::LabOptions::of_machines). Its disk is beside it.

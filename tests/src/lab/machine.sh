@@ -20,7 +20,8 @@ chroot . update-initramfs -u
 # Each of the three managers gets eth0 by DHCP. As after Debian's installer, only ifupdown is enabled.
 printf 'auto lo eth0\niface lo inet loopback\niface eth0 inet dhcp\n' >etc/network/interfaces
 printf '[Match]\nName=eth0\n[Network]\nDHCP=ipv4\n' >etc/systemd/network/eth0.network
-systemctl --root=. --quiet disable NetworkManager NetworkManager-wait-online docker.service docker.socket containerd postgresql
+systemctl --root=. --quiet disable NetworkManager NetworkManager-wait-online docker.service docker.socket containerd postgresql \
+	nfs-server nfs-blkmap nfs-client.target rpcbind.service rpcbind.socket
 
 # The lab's shell only answers on a serial port, from the start of the boot to the end of the shutdown.
 systemctl --root=. --quiet disable ssh
@@ -46,7 +47,8 @@ WantedBy=sysinit.target
 END
 systemctl --root=. --quiet enable lab.service
 
-# For an upgrade of systemd. Without lists, apt is quick.
-mkdir root/systemd
+# For upgrades of systemd and Docker. Without lists, apt is quick.
+mkdir root/systemd root/docker
+(cd root/docker && APT_CONFIG=$MMDEBSTRAP_APT_CONFIG apt-get download -qq -o APT::Sandbox::User=root docker.io containerd runc)
 (cd root/systemd && APT_CONFIG=$MMDEBSTRAP_APT_CONFIG apt-get download -qq -o APT::Sandbox::User=root systemd libsystemd-shared udev)
 rm -rf var/lib/apt/lists/* var/cache/apt/archives/*.deb var/cache/apt/*.bin

@@ -97,7 +97,7 @@ impl Scene {
         self.says(0, "! sfha protect /srv/photos --yes", "COMPOSE_PROFILES");
         self.run(0, "echo COMPOSE_PROFILES=more >/srv/photos/.env");
 
-        let plan: ProtectPlan = self.0.ask(0, &["protect", "--dry-run", "--size", "512M"]).unwrap();
+        let plan: ProtectPlan = self.0.ask(0, &["protect", "--each", "--dry-run", "--size", "512M"]).unwrap();
         assert_eq!(plan.skipped[0].error.details["reason"], "project-of-manager");
         let left =
             plan.left_behind.iter().filter(|it| [LeftKind::Data, LeftKind::ReadOnly].contains(&it.kind));

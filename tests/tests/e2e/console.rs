@@ -1,7 +1,7 @@
 //! The console on a node with a real daemon: keys are typed, and the 80 x 24 screen is checked, in French.
 
 #[path = "console/protect.rs"]
-mod protect;
+pub mod protect;
 #[path = "console/settings.rs"]
 mod settings;
 

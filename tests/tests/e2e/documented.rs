@@ -34,8 +34,8 @@ const PROGRAMS: &[&str] = &[
 /// Commands or prefixes that are not typed here, with the reason.
 const NOT_TYPED_HERE: &[(&str, &str)] = &[
     ("sfha service restart cache --all-copies", "redis_operations.rs"),
-    ("sfha protect", "needs Docker; tested in `server`"),
-    ("sfha protect --dry-run", "likewise"),
+    ("sfha protect --each", "needs Docker; tested in `server`"),
+    ("sfha protect --each --dry-run", "likewise"),
     ("sfha drill", "likewise"),
     ("systemctl enable --now sfha-drill.timer", "likewise"),
     ("sfha join --witness", "likewise"),
@@ -45,7 +45,8 @@ const NOT_TYPED_HERE: &[(&str, &str)] = &[
     ("sfha service restart blog", "likewise"),
     ("sfha service remove blog", "likewise"),
     ("sfha protect --whole", "needs Docker; tested in `life::docker`"),
-    ("sfha protect --whole --dry-run", "likewise"),
+    ("sfha protect", "likewise"),
+    ("sfha protect --dry-run", "likewise"),
     ("sfha volume run", "likewise"),
     ("sfha service remove docker", "likewise"),
     ("sfha service logs docker", "likewise"),
@@ -99,6 +100,7 @@ const PAGES: &[(&str, &str)] = &[
     ("controles", "checks"),
     ("depannage", "troubleshooting"),
     ("deux-serveurs", "two-servers"),
+    ("projets", "projects"),
     ("serveur", "server"),
     ("alertes", "alerts"),
     ("docker", "docker"),

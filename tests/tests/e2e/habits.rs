@@ -40,7 +40,7 @@ impl Home {
         let server = Server::running(label, &script).unwrap();
         server.cluster.node(1).write_file("/root/tools", tools).unwrap();
         let home = Self { server, holder: 0 };
-        home.run("sfha protect --size 512M");
+        home.run("sfha protect --each --size 512M");
         home
     }
 

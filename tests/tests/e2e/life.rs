@@ -61,7 +61,7 @@ fn start_projects_and_join(cluster: &Cluster) {
 impl Life {
     fn begin(cluster: Cluster) -> Self {
         start_projects_and_join(&cluster);
-        run(cluster.node(0), "sfha protect --size 512M --yes");
+        run(cluster.node(0), "sfha protect /srv/shop /srv/clock --size 512M --yes");
         Self::of(cluster)
     }
 

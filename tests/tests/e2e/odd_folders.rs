@@ -48,7 +48,7 @@ fn each_project_is_protected_or_left_running_on_debian_13() {
     let before = ["stuck", "large", "secret"].map(container);
     run(1, "mkdir -m 755 /srv/private");
 
-    let said = run(0, "sfha protect --size 512M --yes || true");
+    let said = run(0, "sfha protect --each --size 512M --yes || true");
     println!("{said}");
     let said = Vec::from_iter(said.split_whitespace()).join(" ");
     for text in [

@@ -87,7 +87,7 @@ impl Scene {
 
     fn protect(&self) {
         let plan: ProtectPlan =
-            self.server.cluster.ask(0, &["protect", "--size", "512M", "--dry-run"]).unwrap();
+            self.server.cluster.ask(0, &["protect", "--each", "--size", "512M", "--dry-run"]).unwrap();
         let shared = plan.services.iter().filter(|it| it.project.is_none()).flat_map(|it| &it.folders);
         assert_eq!(Vec::from_iter(shared), ["/data/media", "/srv/wiki"]);
         for (kind, name) in [
@@ -97,10 +97,10 @@ impl Scene {
         ] {
             assert!(plan.left_behind.iter().any(|it| it.kind == kind && it.name == name), "{plan:#?}");
         }
-        assert!(self.run("! sfha protect").contains("all volumes together"));
+        assert!(self.run("! sfha protect --each").contains("all volumes together"));
         assert!(self.server.cluster.status(0).unwrap().vips.is_empty());
 
-        self.run("sfha protect --size 512M");
+        self.run("sfha protect --each --size 512M");
         assert!(self.run("! sfha status --exit-code").contains("/mnt/films"));
         self.run(
             "sfha service set photos --exclude /mnt/films; sfha service add job job.timer --with server",
@@ -225,7 +225,7 @@ fn images_of_a_registry_and_a_joined_container_follow_on_debian_13() {
     server.cluster.node(2).write_file("/root/registry.yml", &registry).unwrap();
     run(2, "systemd-run --unit registry docker-registry serve /root/registry.yml");
     run(0, &format!("registry={REGISTRY}\n{}", include_str!("../../applications/server/registry.sh")));
-    run(0, "sfha protect --size 512M");
+    run(0, "sfha protect --each --size 512M");
     wait_until("a warning", 3 * MAX_WAIT, || run(2, "sfha status").contains("is published on 10.77.0.1"))
         .unwrap();
     run(0, "sed -i s/10.77.0.1:// /srv/vpn/compose.yaml; sfha service restart vpn; sfha status --wait 2m");

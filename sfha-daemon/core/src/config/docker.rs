@@ -18,4 +18,10 @@ impl Service {
     pub fn is_docker(&self) -> bool {
         self.unit == UNIT
     }
+
+    /// Whether it only replicates a folder that several projects use.
+    #[must_use]
+    pub fn is_shared_folder(&self) -> bool {
+        self.unit.starts_with(super::volume::FOLDER_UNIT)
+    }
 }

@@ -7,14 +7,16 @@ use super::{Facts, Order, Runner, TROUBLE_TIMEOUT, Verdict};
 use crate::cluster::Cluster;
 use crate::config::ServiceKind;
 use crate::ids::NodeId;
-use crate::state::operation::{Operation, Task};
+use crate::state::operation::{Conversion, Operation, Task};
 
-/// Whether this daemon runs `operation`. That is usually the coordinator, but the last holder resumes a project: only
+/// Whether this daemon runs `operation`. That is usually the coordinator, but the last holder resumes or converts a project: only
 /// that node knows when its own containers have stopped.
 #[must_use]
 pub fn is_run_by(core: &Cluster, operation: &Operation) -> bool {
     match operation.task {
-        Task::Resume { node, .. } if core.has_daemon(node) => node == core.me(),
+        Task::Resume { node, .. } | Task::Convert(Conversion { node, .. }) if core.has_daemon(node) => {
+            node == core.me()
+        }
         _ => core.is_coordinator(),
     }
 }

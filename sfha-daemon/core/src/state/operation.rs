@@ -36,6 +36,7 @@ pub enum Task {
         node: NodeId,
         unit: String,
     },
+    Convert(Conversion),
     Restore(Restore),
     RestartCopies(Rolling),
     Drill(Drill),
@@ -70,6 +71,31 @@ pub struct Addition {
     /// The service that is added before this one, so that one application at a time is copied and restarted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub follows: Option<String>,
+}
+
+/// The service `docker` takes the place of the services of single projects.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Conversion {
+    /// The node that has the projects.
+    pub node: NodeId,
+    pub replaced: BTreeSet<String>,
+    /// The command that adds the service `docker`.
+    pub command: Box<Command>,
+    /// The units of the projects that ran when their services were removed.
+    pub projects: Vec<String>,
+    pub step: ConversionStep,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum ConversionStep {
+    Precopy(Precopy),
+    /// The services are removed. Once the node has plain folders, it creates the containers as their owner would.
+    Create,
+    /// Waits until the other nodes have plain folders, too.
+    HandBack,
+    /// The service `docker` cannot be added, so the node starts the containers without sfha.
+    GiveUp,
 }
 
 /// The progress of the slowest node, and the nodes that are not done.
@@ -182,12 +208,19 @@ impl ClusterState {
 }
 
 impl Task {
+    /// Whether it adds a service, and can still be cancelled without a trace.
+    #[must_use]
+    pub fn is_addition(&self) -> bool {
+        matches!(self, Self::Add(_) | Self::Convert(Conversion { step: ConversionStep::Precopy(_), .. }))
+    }
+
     #[must_use]
     pub fn precopy(&self) -> Option<&Precopy> {
         match self {
             Self::Add(task) => task.precopy.as_ref(),
-            Self::Remove(precopy) => Some(precopy),
-            Self::Resume { .. } | Self::Restore(_) | Self::RestartCopies(_) | Self::Drill(_) => None,
+            Self::Remove(precopy)
+            | Self::Convert(Conversion { step: ConversionStep::Precopy(precopy), .. }) => Some(precopy),
+            _ => None,
         }
     }
 }
@@ -205,6 +238,7 @@ impl Operation {
             }
             Task::Add(_) => (OperationKind::Add, (OperationStep::Address, None), None),
             Task::Resume { node, .. } => (OperationKind::Remove, (OperationStep::Resume, Some(*node)), None),
+            Task::Convert(it) => (OperationKind::Add, it.shown_step(state), None),
             Task::Restore(it) => (OperationKind::Restore, it.shown_step(), Some(it.snapshot.clone())),
             Task::RestartCopies(it) => (OperationKind::RestartCopies, it.shown_step(), None),
             Task::Drill(it) => (OperationKind::Drill, it.shown_step(state), None),
@@ -236,6 +270,22 @@ impl Operation {
                 }
             }
         }
+    }
+}
+
+impl Conversion {
+    fn shown_step(&self, state: &ClusterState) -> (OperationStep, Option<NodeId>) {
+        match &self.step {
+            ConversionStep::Precopy(it) => (OperationStep::Precopy, it.nodes.is_empty().then_some(self.node)),
+            ConversionStep::Create => (OperationStep::HandBack, Some(self.node)),
+            ConversionStep::HandBack => (OperationStep::HandBack, self.releasing(state).next()),
+            ConversionStep::GiveUp => (OperationStep::Resume, Some(self.node)),
+        }
+    }
+
+    /// The nodes that still have the volume of a replaced service.
+    pub fn releasing(&self, state: &ClusterState) -> impl Iterator<Item = NodeId> {
+        self.replaced.iter().filter_map(|it| state.retired.get(it)).flat_map(|it| it.nodes.iter().copied())
     }
 }
 

@@ -5,14 +5,14 @@
 //! | the last primary | Docker's folders are mounts of the volume | they are plain folders, and what ran runs again |
 //! | any other | the same; its own data is beside them, as `*.sfha-own` | it has its own data again, so nothing runs twice |
 
+use std::fs;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
-use std::{fs, thread};
 
-use anyhow::{Context as _, Result, anyhow, ensure};
+use anyhow::{Context as _, Result, ensure};
 use serde_json::Value;
-use sfha_core::config::docker::{DEFAULT_ROOT, UNIT};
-use sfha_proto::replication::DriverProblem::{FolderInUse, Killed};
+use sfha_core::config::docker::DEFAULT_ROOT;
+use sfha_proto::replication::DriverProblem::FolderInUse;
 
 use super::{containers, folders};
 use crate::plan::volume::folder::Content;
@@ -26,6 +26,9 @@ pub const GATE: &str = "/run/sfha-docker";
 
 /// The file in Docker's `data-root` that has the IDs of the containers that are meant to run, the oldest first.
 const RUNNING: &str = "sfha-running.json";
+
+/// The daemon cannot write to Docker's folder, so the record of the projects that the service replaces waits in this one.
+pub const OF_PROJECTS: &str = "/var/lib/sfha";
 
 /// The file in Docker's `data-root` that says what its containers need of a node.
 pub const NEEDS: &str = "sfha-needs.json";
@@ -92,6 +95,12 @@ pub fn note_running(root: &str, ids: &[String]) -> Result<()> {
     system::write(&Path::new(root).join(RUNNING), serde_json::to_vec(ids)?, 0o600).map(drop)
 }
 
+/// # Errors
+/// The record cannot be removed.
+pub fn forget_running(root: &str) -> Result<()> {
+    system::remove(&Path::new(root).join(RUNNING))
+}
+
 /// What the data of this node's Docker is to the volume.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum LocalData {
@@ -112,11 +121,18 @@ pub(super) fn take(replicated: &[String], data: LocalData) -> Result<()> {
         ensure!(data == LocalData::Source || running.is_empty(), FolderInUse.about(&names));
         running.retain(|it| !it.is_one_off());
         running.sort_by_key(|it| it.started_at);
-        if !running.is_empty() {
-            note_running(&roots[0], &Vec::from_iter(running.into_iter().map(|it| it.id)))?;
+        let mut ids = Vec::from_iter(running.into_iter().map(|it| it.id));
+        for id in [recall_running(&roots[0])?, recall_running(OF_PROJECTS)?].concat() {
+            if !ids.contains(&id) {
+                ids.push(id);
+            }
+        }
+        if !ids.is_empty() {
+            note_running(&roots[0], &ids)?;
         }
         system::write(MANAGED.as_ref(), "", 0o600)?;
     }
+    forget_running(OF_PROJECTS)?;
     system::systemctl(&["start", &end_unit(STOP_SECONDS)])?;
     // Data with a record has been the service's, and may be a backup that an operator is about to choose.
     let is_own = data == LocalData::Own && !Path::new(&roots[0]).join(RUNNING).exists();
@@ -175,24 +191,4 @@ pub fn detach_containers(roots: &[String]) {
     folders::detach_where(|point| {
         roots.iter().any(|it| point.strip_prefix(it).is_ok_and(|it| it.iter().count() > 1))
     });
-}
-
-/// Runs `work`, which reads folders while the service of `unit` runs. If that is Docker, `work` does not see the mounts
-/// of containers, neither in Docker's folders nor in the volume at `top`, to which they spread.
-pub(super) fn without_mounts<T: Send>(
-    unit: &str,
-    top: &Path,
-    work: impl FnOnce() -> Result<T> + Send,
-) -> Result<T> {
-    if unit != UNIT {
-        return work();
-    }
-    let roots = roots()?;
-    let run = || {
-        folders::unshare_mounts()?;
-        detach_containers(&roots);
-        folders::detach_where(|it| it.starts_with(top) && it != top);
-        work()
-    };
-    thread::scope(|scope| scope.spawn(run).join()).map_err(|_| anyhow!(Killed))?
 }

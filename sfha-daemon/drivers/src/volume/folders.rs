@@ -51,6 +51,22 @@ pub fn check(top: &Path, folder: &str) -> Result<()> {
     Ok(())
 }
 
+/// Fails if a folder is meant to be on a disk that is not mounted. That disk would later hide what is written there now.
+pub fn check_mounted(folder: &str) -> Result<()> {
+    let table = system::read_bytes("/etc/fstab".as_ref())?;
+    let absent = disks_above(folder, &String::from_utf8_lossy(&table))
+        .into_iter()
+        .find(|it| mount_on(it.as_ref()).is_none());
+    absent.map_or(Ok(()), |it| Err(anyhow!(DriverProblem::NoDisk.about(&it))))
+}
+
+/// The mount points of an `fstab` that are above a folder.
+fn disks_above(folder: &str, table: &str) -> Vec<String> {
+    let entries = table.lines().filter(|it| !it.trim_start().starts_with('#'));
+    let points = entries.filter_map(|it| Some(it.split_whitespace().nth(1)?.replace("\\040", " ")));
+    points.filter(|it| Path::new(folder).ancestors().skip(1).any(|above| above == Path::new(it))).collect()
+}
+
 pub fn content(folder: &str) -> Result<Content> {
     let path = Path::new(folder);
     if !path.try_exists()? {
@@ -287,5 +303,14 @@ pub fn put_in_place(top: &Path, files: &Path, folder: &str) -> Result<()> {
     match with_private_mounts(top, unseen) {
         Err(_) if files.try_exists()? => replace(),
         outcome => outcome,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn only_the_disks_above_a_folder_count() {
+        let table = "UUID=1 / ext4\n # UUID=2 /mnt ext4\n/swap none swap\nUUID=3\t/mnt/my\\040disk/ xfs\r\nUUID=4 /mnt/my xfs";
+        assert_eq!(super::disks_above("/mnt/my disk/app", table), ["/", "/mnt/my disk/"]);
     }
 }

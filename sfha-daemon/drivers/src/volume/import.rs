@@ -16,7 +16,7 @@ use super::report::problem;
 use super::reserve::Space;
 use super::sources::{self, Origins};
 use super::store::{IMPORT, Store, Writer};
-use super::{dockerd, folders, room, running, survey, tree};
+use super::{folders, room, running, survey, tree, view};
 use crate::plan::Reason;
 use crate::plan::volume::disk::Subvolume;
 use crate::plan::volume::folder::{first_unrestored, may_import, may_stay_plain};
@@ -72,13 +72,14 @@ pub fn precopy_first(
     let (scratch, origins) = (image.top.join(IMPORT), &sources::recall(name, &volume.folders, origins)?);
     let routes = routes(&volume.folders, origins, &scratch)?;
     if mirrors.is_empty() {
-        let measure = || dockerd::without_mounts(&settings.unit, &image.top, || Ok(needed_bytes(&routes)));
+        let measure = || view::without_mounts(&settings.unit, &image.top, || Ok(needed_bytes(&routes)));
         let needed = if volume.auto_grow { Size::with_margin(measure()?).0 } else { 0 };
         image.discard_provisional()?;
         image.format_provisional(volume.size.0.max(needed))?.mount()?;
         create_subvolume(&scratch)?;
     }
-    dockerd::without_mounts(&settings.unit, &image.top, || {
+    view::without_mounts(&settings.unit, &image.top, || {
+        view::show_prepared(&settings.unit)?;
         precopy::catch_up(&routes, mirrors, meter)?;
         // Fail here, so that the application is not stopped for an import that cannot succeed.
         check_origins(&volume.folders, origins, &settings.unit)?;

@@ -19,7 +19,7 @@ use super::reserve::{Space, is_full};
 use super::store::{Store, Writer, lock};
 use super::{
     dockerd, folders, image, inventory, open_files, parents, running, shelf, shield, sources, spool, survey,
-    tree,
+    tree, view,
 };
 use crate::discard;
 use crate::plan::Reason;
@@ -29,7 +29,7 @@ use crate::plan::volume::state::Live;
 use crate::system;
 
 /// The name of a copy in its [`staging`] folder.
-const COPY: &str = "files";
+pub const COPY: &str = "files";
 
 /// Returns the path at which the plain copy of a folder is prepared. Only root can enter it.
 pub fn staging(folder: &str) -> PathBuf {
@@ -101,7 +101,7 @@ impl Store {
     /// is no precopy if the disk would need that room.
     pub fn precopy_out(&self, mirrors: &mut Mirrors, meter: &Meter) -> Result<()> {
         let (_hold, left) = (self.hold(self.state().newest()), self.unreleased()?);
-        dockerd::without_mounts(&self.settings().unit, self.top(), || {
+        view::without_mounts(&self.settings().unit, self.top(), || {
             if mirrors.is_empty()
                 && let Err(error) = self.remove_staged().and_then(|()| self.check_room(&left, 0))
             {
@@ -151,7 +151,7 @@ impl Store {
     pub fn check_release(&self) -> Result<()> {
         // Do not take the writer: that would wait for a running import, which the removal is meant to end.
         let (_hold, left) = (self.hold(self.state().newest()), self.unreleased()?);
-        dockerd::without_mounts(&self.settings().unit, self.top(), || {
+        view::without_mounts(&self.settings().unit, self.top(), || {
             self.check_users(&left)?;
             let space = Space::of(self.top())?;
             self.check_room(&left, self.image.allocated().saturating_sub(space.size - space.free))
@@ -164,6 +164,7 @@ impl Store {
         let mut needed = BTreeMap::new();
         for (folder, source) in left {
             folders::check(self.top(), folder)?;
+            folders::check_mounted(folder)?;
             needed.entry(folders::disk_of(folder.as_ref())).or_insert((folder, 0)).1 +=
                 tree::bytes(source).saturating_sub(tree::bytes(&staging(folder)));
         }

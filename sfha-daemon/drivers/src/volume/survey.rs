@@ -13,7 +13,7 @@ use sfha_proto::volume::FolderUsers;
 use super::image::{self, Image};
 use super::protocol::{Survey, Unfit};
 use super::report::problem;
-use super::{containers, dockerd, folders, inventory, mirror, open_files, parents, tree};
+use super::{containers, dockerd, folders, inventory, mirror, open_files, parents, tree, view};
 use crate::plan::volume::folder::{Content, must_be_left};
 use crate::plan::volume::state::Handle;
 
@@ -30,11 +30,15 @@ pub fn survey(name: &str, paths: &[String], unit: &str) -> Result<Survey, Unfit>
     let room = image::room(&image.file) + image.allocated() + image.provisional().allocated();
     let room = room - (image::length_for(room) - room);
     let mut survey = Survey { room, has_image: image.file.exists(), ..Survey::default() };
+    let replaced = view::replaced_folders(unit);
     for path in paths {
+        let inner = replaced.iter().filter(|it| Path::new(it).starts_with(path));
+        let inner = Vec::from_iter(inner.map(|it| tree::measure(it.as_ref())));
         let examine = || {
             folders::check(&image.top, path)?;
-            let content = folders::content(path)?;
-            let (bytes, files) = tree::measure(path.as_ref());
+            let content = if replaced.contains(path) { Content::Files } else { folders::content(path)? };
+            let (bytes, files) =
+                inner.iter().fold(tree::measure(path.as_ref()), |sum, it| (sum.0 + it.0, sum.1 + it.1));
             survey.bytes.push(bytes);
             survey.files += files;
             survey.compares |= content == Content::Files && !mirror::has_reliable_times(path.as_ref());
@@ -44,7 +48,7 @@ pub fn survey(name: &str, paths: &[String], unit: &str) -> Result<Survey, Unfit>
             survey.users.push(check_replaceable(path, unit)?);
             Ok(())
         };
-        dockerd::without_mounts(unit, &image.top, examine).map_err(|error| unfit(error, Some(path)))?;
+        view::without_mounts(unit, &image.top, examine).map_err(|error| unfit(error, Some(path)))?;
     }
     survey.users.retain(|it| !it.containers.is_empty() || !it.programs.is_empty());
     Ok(survey)

@@ -107,7 +107,7 @@ impl Project {
                 info!(?volumes, "keeping Docker volumes in use");
                 images::provide_empty(IMAGE).await?;
                 let name = format!("sfha-keeps-volumes-{}", jiff::Timestamp::now().as_microsecond());
-                docker::run(&name, &self.keeper(&volumes)).await?;
+                docker::run(&name, &idle_container(&self.slice, &volumes)).await?;
             }
             Some(_) | None => {}
         }
@@ -119,30 +119,30 @@ impl Project {
         }
         Ok(())
     }
+}
 
-    fn keeper(&self, volumes: &BTreeSet<String>) -> Value {
-        let programs = PROGRAM_FOLDERS.into_iter().filter(|it| Path::new(it).exists());
-        let programs =
-            programs.map(|it| json!({"Type": "bind", "Source": it, "Target": it, "ReadOnly": true}));
-        let volumes = volumes.iter().map(|it| {
+/// Describes a container that does nothing but have these Docker volumes. Its label has the value `mark`.
+pub fn idle_container(mark: &str, volumes: &BTreeSet<String>) -> Value {
+    let programs = PROGRAM_FOLDERS.into_iter().filter(|it| Path::new(it).exists());
+    let programs = programs.map(|it| json!({"Type": "bind", "Source": it, "Target": it, "ReadOnly": true}));
+    let volumes = volumes.iter().map(|it| {
             let target = format!("/volumes/{it}");
             json!({"Type": "volume", "Source": it, "Target": target, "ReadOnly": true, "VolumeOptions": {"NoCopy": true}})
         });
-        json!({
-            "Image": IMAGE,
-            "Entrypoint": ["/bin/sleep", "infinity"],
-            "Env": [format!("{KEEPER_MARK}=1")],
-            "User": "65534",
-            "StopSignal": "SIGKILL",
-            "Labels": {KEEPER_MARK: self.slice, "com.centurylinklabs.watchtower.enable": "false"},
-            "HostConfig": {
-                "RestartPolicy": {"Name": "always"},
-                "NetworkMode": "none",
-                "CapDrop": ["ALL"],
-                "Mounts": Vec::from_iter(programs.chain(volumes)),
-            },
-        })
-    }
+    json!({
+        "Image": IMAGE,
+        "Entrypoint": ["/bin/sleep", "infinity"],
+        "Env": [format!("{KEEPER_MARK}=1")],
+        "User": "65534",
+        "StopSignal": "SIGKILL",
+        "Labels": {KEEPER_MARK: mark, "com.centurylinklabs.watchtower.enable": "false"},
+        "HostConfig": {
+            "RestartPolicy": {"Name": "always"},
+            "NetworkMode": "none",
+            "CapDrop": ["ALL"],
+            "Mounts": Vec::from_iter(programs.chain(volumes)),
+        },
+    })
 }
 
 /// Removes the keepers of all projects, for a node that leaves its cluster.

@@ -280,11 +280,12 @@ impl Model {
         document
     }
 
-    /// Starts the project from its files, as its owner would, except the services that are `stopped`. Returns whether
+    /// Brings the project up from its files, as its owner would, except the services that are `stopped`. Returns whether
     /// Compose has succeeded. An adopted container has lost its restart policy, so each container is created anew.
-    pub async fn start_unconfined(&self, stopped: &BTreeSet<String>) -> bool {
+    /// `how` is `--detach` or `--no-start`.
+    pub async fn up_unconfined(&self, how: &str, stopped: &BTreeSet<String>) -> bool {
         let mut command = command(&self.program, &self.folder);
-        command.args(["up", "--detach", "--force-recreate"]).stdin(Stdio::null());
+        command.args(["up", how, "--force-recreate"]).stdin(Stdio::null());
         let services = Vec::from_iter(self.services().map(|(it, _)| it).filter(|it| !stopped.contains(*it)));
         if services.is_empty() {
             return true;

@@ -16,7 +16,7 @@ use sfha_proto::status::{ClusterStatus, ContainerProblem};
 use tokio::sync::watch;
 
 use super::{GROUPS_OF_COPY, MAINTAINED, Needs, Setup, note, noted};
-use crate::actuators::compose::Looks;
+use crate::actuators::compose::{Looks, on_host};
 use crate::io::docker;
 use crate::storage::files;
 
@@ -136,13 +136,16 @@ pub async fn survey(needs: &Needs, state: &ClusterState) -> Result<Survey, Failu
     let Some(setup) = files::off_loop(|| Ok(Setup::read().ok())).await? else { return Ok(Survey::default()) };
     let lacks = needs.lacks(&setup, &vips(state), &mut Looks::default()).await;
     // A Docker that does not run has nothing against it. The volume looks again before it stops one.
-    let running = docker::list_of_running().await.unwrap_or_default();
+    let mut running = docker::list_of_running().await.unwrap_or_default();
+    running.retain(|it| !it.is_keeper());
+    let disks = Vec::from_iter(on_host().into_iter().filter(|it| !it.is_of_volume).map(|it| it.point));
+    let on_a_disk = setup.roots.iter().find(|root| disks.iter().any(|it| it == Path::new(root)));
     let unfit = docker::info().await.ok().and_then(|it| {
         let (reason, subject) = match () {
             () if it.is_in_swarm() => ("docker-swarm", String::new()),
             () if !STORAGE_DRIVERS.contains(&it.driver.as_str()) => ("docker-driver", it.driver),
             () if it.docker_root_dir != setup.roots[0] => ("docker-root-option", it.docker_root_dir),
-            () => return None,
+            () => ("docker-root-mount", on_a_disk?.clone()),
         };
         Some((reason.to_owned(), subject))
     });

@@ -18,6 +18,7 @@ use tracing::{info, warn};
 
 use super::needs::replicated_folders;
 use super::readiness::Report;
+use super::spares::Spares;
 use super::tracker::{Doing, Tracker};
 use super::{GROUPS, GROUPS_OF_RUN, MAINTAINED, Needs, Setup, Uses, admission, note};
 use crate::actuators::compose::Looks;
@@ -69,10 +70,12 @@ pub async fn run() -> Result<()> {
         known: BTreeMap::new(),
         refusals: BTreeMap::new(),
         looks: Looks::default(),
+        spares: Spares::default(),
     };
     patiently(async || docker.look().await).await?;
     // A container that shares the network of another one only starts after it.
     while patiently(async || docker.start_pending().await).await? {}
+    docker.tend_spares().await;
     docker.report();
     sd_notify::notify(&[NotifyState::Ready])?;
     docker.follow(&systemd).await
@@ -97,6 +100,7 @@ struct Docker {
     /// Why each pending container has not started at the last attempt.
     refusals: BTreeMap<String, String>,
     looks: Looks,
+    spares: Spares,
 }
 
 fn is_maintained() -> bool {
@@ -115,6 +119,9 @@ impl Docker {
                 self.restart_held().await;
                 outcome = self.start_pending().await.map(drop);
                 tried = Instant::now();
+            }
+            if outcome.is_ok() && !is_maintained() {
+                self.tend_spares().await;
             }
             self.report();
             let is_starting =
@@ -139,7 +146,8 @@ impl Docker {
 
     /// Reads the containers, and brings the notes in the volume up to date.
     async fn look(&mut self) -> io::Result<()> {
-        let (listed, mut started) = (docker::list_of_all().await?, BTreeSet::new());
+        let (mut listed, mut started) = (docker::list_of_all().await?, BTreeSet::new());
+        listed.retain(|it| !it.is_keeper());
         self.known.retain(|id, _| listed.iter().any(|it| it.id == *id));
         let mut changed = Vec::new();
         for container in &listed {
@@ -220,6 +228,15 @@ impl Docker {
             self.look().await?;
         }
         Ok((1..pending.len()).contains(&self.tracker.pending().len()))
+    }
+
+    async fn tend_spares(&mut self) {
+        let pending = self.tracker.pending();
+        let pending = Vec::from_iter(pending.iter().filter_map(|id| Some(&self.known.get(id)?.1.container)));
+        let all = self.known.values().map(|(_, it)| it.container.name()).collect();
+        for id in self.spares.tend(&pending, &all).await {
+            self.tracker.expect(id);
+        }
     }
 
     /// Restarts the containers that are held, and whose libraries have come.

@@ -69,6 +69,12 @@ impl Tracker {
         self.unhealthy = all.keys().filter(|id| is(id, Doing::Unhealthy)).cloned().collect();
     }
 
+    /// A new container takes the place of a pending one.
+    pub fn expect(&mut self, id: String) {
+        self.pending.insert(id.clone());
+        self.wanted.push(id);
+    }
+
     /// sfha has started a pending container. It may end before the next look, and is then not started again.
     pub fn note_start(&mut self, id: &str) {
         self.pending.remove(id);

@@ -1,6 +1,6 @@
 //! Carries out the orders of the operations that this daemon runs.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,6 +14,7 @@ use tokio::time::sleep;
 use tracing::{info, warn};
 
 use crate::actuators::compose::Project;
+use crate::actuators::dockerd;
 use crate::control::daemon::{Daemon, Mode};
 use crate::control::{cluster_requests, precopy, volume_requests};
 use crate::engine::author;
@@ -114,6 +115,11 @@ async fn carry_out(runtime: &Runtime, name: &str, order: Order, runner: &mut Run
                 .await
                 .map(|it| runner.precopied(it))
         }
+        Order::PrecopyBoth(task) => {
+            let next = runtime.core.state().without(&task.replaced)?.1.after(&task.command)?;
+            precopy::poll(runtime, &next, &BTreeMap::new()).await.map(|it| runner.precopied(it))
+        }
+        Order::CreateContainers { units, starts } => dockerd::take_projects(&units, starts).await,
         Order::Resume { unit } => Project::of(&unit).ok_or(ErrorCode::NotFound)?.resume().await,
         Order::Move { names, to } => {
             let (names, to) = (BTreeSet::from_iter(names), Some(cluster_requests::find_node(runtime, &to)?));

@@ -43,7 +43,8 @@ pub fn check_node(state: &ClusterState, me: NodeId) -> Result<(), Failure> {
     if let Some(node) = state.nodes.get(&me).filter(|it| it.standby || it.witness) {
         return Err(invalid("node", &node.name, "protect-node"));
     }
-    match state.operations.iter().find(|(_, it)| it.end.is_none() && matches!(it.task, Task::Add(_))) {
+    let adds = |task: &Task| matches!(task, Task::Add(_) | Task::Convert(_));
+    match state.operations.iter().find(|(_, it)| it.end.is_none() && adds(&it.task)) {
         Some((name, _)) => Err(Failure::new(ErrorCode::OperationRunning).with("name", name.as_str())),
         None => Ok(()),
     }

@@ -1,18 +1,20 @@
-//! `sfha protect --whole`: Docker itself becomes a service. Once it is one, the same command adds the new folders.
+//! `sfha protect`: Docker itself becomes a service. Once it is one, the same command adds the new folders.
 
 mod folders;
+mod steps;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::path::Path;
+use std::os::unix::fs::FileTypeExt as _;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use sfha_core::config::docker::{NAME, TYPED};
-use sfha_core::config::resources::MAX_SERVICE_TIMEOUT_MS;
+use sfha_core::config::resources::{MAX_SERVICE_TIMEOUT_MS, Service};
 use sfha_core::config::volume::{HOME, is_inside};
 use sfha_core::refusal::invalid;
+use sfha_core::state::operation::{Conversion, ConversionStep, Precopy, Task};
 use sfha_core::{ClusterState, Command};
-use sfha_proto::Failure;
 use sfha_proto::inspect::Found;
 use sfha_proto::message::ServiceAddParams;
 use sfha_proto::protect::{
@@ -21,14 +23,16 @@ use sfha_proto::protect::{
 use sfha_proto::readiness::{NotReady, Obstacle};
 use sfha_proto::settings::{ServiceSettings, SetParams};
 use sfha_proto::volume::{Replicate, VolumePlan};
+use sfha_proto::{ErrorCode, Failure};
 
 use self::folders::{Choice, Disks, Facts};
+use self::steps::Source;
 use super::plan::{Plan, check_node};
 use super::refusal::Refusal;
 use super::{address, begin};
 use crate::actuators::compose::{Looks, on_host, resolved};
 use crate::actuators::dockerd::{Needs, Setup, Uses};
-use crate::control::{docker_nodes, examine, inspect_requests, new_service, settings_requests};
+use crate::control::{docker_nodes, examine, inspect_requests, new_service, operations, settings_requests};
 use crate::inspect::jobs;
 use crate::io::docker;
 use crate::io::systemd::Systemd;
@@ -70,7 +74,13 @@ async fn protect(
     if let Some(folder) = wishes.folders.first() {
         return Err(invalid("folder", folder, "protect-whole"));
     }
-    let existing = state.docker();
+    if wishes.each {
+        return Err(invalid("name", NAME, "docker-beside-project"));
+    }
+    let (existing, replaced) = (state.docker(), state.project_services());
+    check_replaced(runtime, state, &replaced)?;
+    let old = || replaced.iter().map(|it| &state.services[it]);
+    shown.replaces = replaced.iter().cloned().collect();
     let name = existing.map_or(NAME, |(name, _)| name);
     if let Some(record) =
         state.copies.get(name).filter(|it| existing.is_some() && it.primary != runtime.node.me)
@@ -82,9 +92,12 @@ async fn protect(
     let server = Server::read(&shown.node).await?;
     let found = inspect_requests::find(runtime, &Systemd::default()).await?;
     let mut exclude = wishes.exclude.clone();
-    exclude.extend(existing.into_iter().flat_map(|(_, it)| it.exclude.clone()));
+    exclude.extend(old().chain(existing.map(|(_, it)| it)).flat_map(|it| it.exclude.clone()));
+    exclude.retain(|it| !is_inside(it, &server.roots) || wishes.exclude.contains(it));
     exclude.retain(|it| !is_inside(it, &wishes.include) || wishes.exclude.contains(it));
-    let choice = server.choose(state, wishes.include.clone(), exclude.clone()).await?;
+    // What has been replicated stays so, whatever its size.
+    let include = old().flat_map(Service::replicated_folders).chain(&wishes.include).cloned().collect();
+    let choice = server.choose(&state.without(&replaced)?.1, include, exclude.clone()).await?;
     shown.left_behind = server.left_behind(state, &found, &choice, &exclude).await?;
     exclude = BTreeSet::from_iter(exclude.into_iter().chain(choice.libraries)).into_iter().collect();
 
@@ -100,7 +113,10 @@ async fn protect(
     } else {
         let (vip, add_vip) = address::choose(state, &runtime.status(), &found, wishes)?;
         add_vip.iter().try_for_each(|it| plan.next.apply(it))?;
+        plan.next = plan.next.without(&replaced)?.1;
         let folders = [server.roots.clone(), choice.folders].concat();
+        let with = old().flat_map(|it| &it.with).filter(|it| !replaced.contains(*it)).chain([&vip.name]);
+        settings.with = Some(BTreeSet::from_iter(with).into_iter().cloned().collect());
         let params = server.service(&plan.next, &vip.name, settings.clone(), folders, wishes);
         (plan.shown.vip, plan.add_vip) = (Some(vip), add_vip);
         let (command, checked) = new_service::plan(runtime, &plan.next, params).await.map_err(too_large)?;
@@ -114,8 +130,20 @@ async fn protect(
         .try_for_each(|vip| address::check_group(&plan.next, &runtime.status(), &vip.name))?;
     show_volume(&mut plan.shown, name, volume);
     server.compare_with_others(runtime, &plan.next, name, &mut plan.shown).await?;
+    if !replaced.is_empty() {
+        let examined = examine::examine(runtime, state, &state.without(&replaced)?.0, None).await?;
+        if !wishes.dry_run {
+            examined.remember_primaries(runtime).await?;
+        }
+    }
     match existing {
         _ if wishes.dry_run => {}
+        None if !replaced.is_empty() => {
+            let (node, step) = (runtime.node.me, ConversionStep::Precopy(Precopy::default()));
+            let task = Conversion { node, replaced, command: Box::new(command), projects: Vec::new(), step };
+            plan.shown.operation =
+                operations::begin(runtime, name, (Task::Convert(task), plan.add_vip)).await?.id;
+        }
         None => plan.shown.operation = begin(runtime, &plan, vec![command]).await?,
         Some(_) => {
             let params = SetParams { name: name.to_owned(), settings, dry_run: false };
@@ -123,6 +151,26 @@ async fn protect(
         }
     }
     Ok(plan.shown)
+}
+
+/// Only this node's Docker goes on, so it needs all projects, with their newest files.
+fn check_replaced(
+    runtime: &Runtime,
+    state: &ClusterState,
+    replaced: &BTreeSet<String>,
+) -> Result<(), Failure> {
+    let status = runtime.status();
+    for service in status.services.iter().filter(|it| replaced.contains(&it.name)) {
+        let primary = state.copies.get(&service.name).map(|it| state.node_name(it.primary));
+        if service.holder.iter().chain(&primary).any(|it| *it != status.node) {
+            let refusal = invalid("name", &service.name, "docker-elsewhere");
+            return Err(refusal.with("name", service.name.as_str()).with("node", status.node.as_str()));
+        }
+        if status.is_maintained(&service.name) {
+            return Err(ErrorCode::Maintenance.into());
+        }
+    }
+    Ok(())
 }
 
 /// A refusal for lack of room names the largest folder.
@@ -155,10 +203,14 @@ struct Server {
 
 impl Server {
     async fn read(node: &str) -> Result<Self, Failure> {
-        let setup = files::off_loop(|| Ok(Setup::read().ok())).await?;
+        let (setup, rootless) = files::off_loop(|| Ok((Setup::read().ok(), rootless_socket()))).await?;
+        if let Some(socket) = rootless {
+            return Err(invalid("node", node, "docker-rootless").with("name", socket));
+        }
         let setup = setup.ok_or_else(|| invalid("node", node, "docker-missing"))?;
         let (silent, mut containers) = (|_| invalid("node", node, "project-docker"), Vec::new());
-        for container in docker::all_containers().await.map_err(silent)? {
+        let all = docker::all_containers().await.map_err(silent)?;
+        for container in all.into_iter().filter(|it| !it.is_keeper()) {
             containers.push(Uses::of(container, &setup.roots[0]).await.map_err(silent)?);
         }
         let roots = setup.roots.iter().filter(|it| Path::new(it).exists()).cloned().collect();
@@ -235,7 +287,6 @@ impl Server {
             replace_copies: false,
             replicate: Some(Replicate { folders, size_bytes: wishes.size_bytes, max_lag_ms: None }),
             settings: ServiceSettings {
-                with: Some(vec![vip.to_owned()]),
                 only: state.vips.get(vip).map(|it| it.only.clone()),
                 restarts: Some(1),
                 start_timeout_ms: Some(in_ms(START_TIMEOUT)),
@@ -263,13 +314,15 @@ impl Server {
         let others =
             status.nodes.iter().filter(|it| it.daemon && it.name != shown.node && next.allows(name, it.id));
         for node in Vec::from_iter(others.map(|it| it.name.clone())) {
+            let mut absent = Vec::new();
             for (reason, subject) in docker_nodes::survey(runtime, &node, &needs).await?.lacks {
-                let command =
-                    (reason == Obstacle::NoData).then(|| command_for(&subject, &shown.node)).flatten();
-                let step = command.map(|command| OperatorStep { node: node.clone(), command });
-                shown.steps.extend(step.filter(|it| !shown.steps.contains(it)));
+                absent.extend((reason == Obstacle::NoData).then(|| subject.clone()));
                 shown.not_ready.push(NotReady { node: node.clone(), reason, name: Some(subject) });
             }
+            let commands = steps::commands(&absent, &shown.node, &sources());
+            shown
+                .steps
+                .extend(commands.into_iter().map(|command| OperatorStep { node: node.clone(), command }));
         }
         // A share that all nodes have leaves nothing behind.
         let shares = shares();
@@ -286,25 +339,27 @@ impl Server {
     }
 }
 
-/// The command that gives another node a library of the node `here`. There is none for a share that needs a login.
-fn command_for(path: &str, here: &str) -> Option<String> {
-    let quoted = |text: &str| format!("'{}'", text.replace('\'', r"'\''"));
-    let mounts = on_host();
-    match mounts
-        .iter()
-        .rfind(|it| it.is_share() && it.kind != "autofs" && Path::new(path).starts_with(&it.point))
-    {
-        Some(share) if share.kind.starts_with("nfs") => {
-            let point = share.point.to_str()?;
-            let line = [&share.device, point].map(|it| it.replace(' ', "\\040")).join(" ")
-                + " nfs _netdev,nofail 0 0";
-            Some(format!("echo {} >>/etc/fstab && mount --mkdir {}", quoted(&line), quoted(point)))
-        }
-        Some(_) => None,
-        None => {
-            Some(format!("rsync --archive --relative --protect-args {} /", quoted(&format!("{here}:{path}"))))
-        }
-    }
+/// The data disks and the shares of this node, by their mount points.
+fn sources() -> BTreeMap<String, Source> {
+    let mut mounts = on_host();
+    mounts.retain(|it| !it.is_of_volume && !it.is_transient() && !Path::new(HOME).starts_with(&it.point));
+    let all = mounts.into_iter().map(|it| {
+        let source = match it.is_share() {
+            true if it.kind.starts_with("nfs") => Source::Nfs(it.device),
+            true => Source::OtherShare,
+            false => Source::Disk,
+        };
+        (it.point.display().to_string(), source)
+    });
+    all.collect()
+}
+
+/// The containers of a rootless Docker would stay behind, although the verdict says that all is protected.
+fn rootless_socket() -> Option<String> {
+    let all =
+        fs::read_dir("/run/user").into_iter().flatten().flatten().map(|it| it.path().join("docker.sock"));
+    let is_socket = |it: &PathBuf| it.symlink_metadata().is_ok_and(|it| it.file_type().is_socket());
+    all.filter(is_socket).min().map(|it| it.display().to_string())
 }
 
 fn shares() -> Vec<String> {
@@ -315,7 +370,7 @@ fn shares() -> Vec<String> {
 fn facts(containers: &[Uses], taken: Vec<String>) -> Facts {
     let mounts = Vec::from_iter(on_host().into_iter().filter(|it| !it.is_of_volume && !it.is_transient()));
     let mounts = Vec::from_iter(mounts.iter().map(|it| it.point.display().to_string()));
-    let data_disks = mounts.iter().filter(|it| !Path::new(HOME).starts_with(it)).cloned().collect();
+    let data_disks = sources().into_keys().collect();
     let mut facts = Facts { taken, shares: shares(), data_disks, mounts, ..Facts::default() };
     // A socket cannot be replicated, and a path that does not exist is one inside a manager or of a stopped container.
     let real = |path: &str| match is_inside(path, &facts.shares) {

@@ -63,6 +63,12 @@ pub async fn create(network: &Network) -> io::Result<()> {
     call(Method::POST, "/networks/create", &body.to_string(), CHANGE_TIMEOUT).await.map(drop)
 }
 
+/// `endpoint` has the container's names and addresses on that network.
+pub async fn connect(name: &str, container: &str, endpoint: &Value) -> io::Result<()> {
+    let body = serde_json::json!({"Container": container, "EndpointConfig": endpoint}).to_string();
+    call(Method::POST, &format!("/networks/{}/connect", escaped(name)), &body, CHANGE_TIMEOUT).await.map(drop)
+}
+
 /// Removes a network. Docker refuses while a container runs on it.
 pub async fn remove(name: &str) -> io::Result<()> {
     call(Method::DELETE, &format!("/networks/{}", escaped(name)), "", CHANGE_TIMEOUT).await.map(drop)

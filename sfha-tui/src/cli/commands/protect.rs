@@ -21,6 +21,7 @@ pub async fn run(global: &Global, args: ProtectArgs) -> Result<(), Problem> {
         address: None,
         size_bytes: args.size,
         exclude: absolute(args.exclude),
+        each: args.each,
         whole: args.whole,
         include: absolute(args.include),
         dry_run: args.dry_run || asks,
@@ -40,7 +41,8 @@ pub async fn run(global: &Global, args: ProtectArgs) -> Result<(), Problem> {
     lines.into_iter().filter(|(tone, _)| !global.json || *tone >= Tone::Warn).for_each(note);
     if asks {
         if !plan.services.is_empty() {
-            ask::confirm(global, &t!("ask-protect"))?;
+            let question = if plan.verdict.is_some() { t!("ask-protect-docker") } else { t!("ask-protect") };
+            ask::confirm(global, &question)?;
         }
         // The operator has confirmed exactly these projects and this address, so the request names them.
         params.folders = plan.services.iter().filter_map(|it| it.project.clone()).collect();

@@ -3,6 +3,7 @@
 mod grouped;
 
 use jiff::Timestamp;
+use sfha_proto::inspect::Container;
 use sfha_proto::mesh::{Joined, MeshStatus, TokenListed, TokenMade};
 use sfha_proto::message::{Initialised, VipsAnnounced};
 use sfha_proto::readiness::Readiness;
@@ -10,6 +11,7 @@ use sfha_proto::status::{ClusterStatus, Detection, Latency, Phase, VipState};
 
 use crate::cli::table::Table;
 use crate::model::concerns;
+use crate::text::escape::visible;
 use crate::text::format;
 use crate::text::paint::Paint;
 use crate::text::t;
@@ -41,6 +43,23 @@ pub fn status(status: &ClusterStatus, paint: Paint) -> String {
         text.push_str(&section);
     }
     text
+}
+
+/// What runs inside the service `docker`.
+pub fn containers(all: &[Container], paint: Paint) -> String {
+    let titles = [String::new(), t!("col-project"), t!("col-container"), t!("col-state"), t!("col-usage")];
+    let mut table = Table::titled(&titles).optional(&[1]);
+    for (at, container) in all.iter().enumerate() {
+        let (tone, state) = words::containers::state(container);
+        table.row(vec![
+            (tone, words::mark(tone, paint.utf8).to_owned()),
+            (Tone::Plain, words::containers::project(all, at)),
+            (Tone::Plain, visible(&container.service)),
+            (tone, state),
+            (Tone::Plain, words::containers::usage(container)),
+        ]);
+    }
+    if table.is_empty() { String::new() } else { format!("\n{}", table.render(paint)) }
 }
 
 /// What to do on a node without a cluster.

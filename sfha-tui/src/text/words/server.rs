@@ -1,6 +1,7 @@
 //! The plan of `sfha protect`.
 
 use sfha_proto::protect::{LeftKind, PlannedService, ProtectPlan, ProtectVerdict, SharedNetwork};
+use sfha_proto::readiness::{NotReady, Obstacle};
 
 use super::{Sentence, Tone, copies, readiness};
 use crate::text::escape::visible;
@@ -15,6 +16,8 @@ pub fn plan(plan: &ProtectPlan) -> Vec<Sentence> {
         let why = Vec::from_iter([message].into_iter().chain(next)).join(" ");
         lines.push((Tone::Warn, t!("protect-skipped", path = visible(&skipped.project), why = why)));
     }
+    let replaced = Some(plan.replaces.join(", ")).filter(|it| !it.is_empty() && plan.refusal().is_none());
+    lines.extend(replaced.map(|names| (Tone::Warn, t!("protect-docker-replaces", names = names))));
     lines.extend(left_behind(plan));
     lines.extend(warnings(&plan.services).map(|text| (Tone::Warn, text)));
     lines.extend(copies::folder_users(&plan.folder_users));
@@ -28,7 +31,7 @@ fn summary_of_docker(plan: &ProtectPlan) -> Vec<String> {
     let Some(service) = plan.services.first() else {
         return Vec::from_iter(plan.refusal().is_none().then(|| t!("protect-docker-nothing")));
     };
-    let (folders, data) = (visible(&service.folders.join(", ")), format::size(service.data_bytes));
+    let (folders, data) = (format::paths(&service.folders), format::size(service.data_bytes));
     let Some(vip) = &plan.vip else { return vec![t!("protect-docker-more", folders = folders, size = data)] };
     let (name, address, kind) =
         (vip.name.as_str(), vip.address.as_str(), if vip.new { "new" } else { "old" });
@@ -42,13 +45,11 @@ fn summary_of_docker(plan: &ProtectPlan) -> Vec<String> {
 /// What the other nodes lack, the verdict, and the commands that are left.
 fn conclusion(plan: &ProtectPlan) -> Vec<Sentence> {
     let Some(verdict) = plan.verdict.as_ref().filter(|_| plan.refusal().is_none()) else { return Vec::new() };
-    let lacks = plan.not_ready.iter().map(|it| {
-        let (why, remedy) = (
-            readiness::why(&it.reason, it.name.as_deref()),
-            readiness::remedy(&it.reason, it.name.as_deref(), ""),
-        );
-        (Tone::Warn, t!("protect-docker-lacks", node = it.node.as_str(), why = why, remedy = remedy))
+    let lacks = plan.not_ready.chunk_by(|one, next| {
+        (&one.node, &one.reason) == (&next.node, &next.reason)
+            && matches!(one.reason, Obstacle::NoData | Obstacle::NoDevice)
     });
+    let lacks = lacks.map(|all| (Tone::Warn, lack(all)));
     let tone = if *verdict == ProtectVerdict::Whole { Tone::Plain } else { Tone::Warn };
     let steps = plan.steps.iter().zip(1_usize..).map(|(it, number)| {
         (
@@ -57,6 +58,21 @@ fn conclusion(plan: &ProtectPlan) -> Vec<Sentence> {
         )
     });
     lacks.chain([(tone, t!("protect-verdict", verdict = verdict.as_str()))]).chain(steps).collect()
+}
+
+/// Several folders, or several devices, that one node lacks; or else one other thing.
+fn lack(all: &[NotReady]) -> String {
+    let NotReady { node, reason, name } = &all[0];
+    let (node, names) = (node.as_str(), format::paths(all.iter().flat_map(|it| &it.name)));
+    match reason {
+        Obstacle::NoData => t!("protect-docker-lacks-files", node = node, names = names),
+        Obstacle::NoDevice => t!("protect-docker-lacks-devices", node = node, names = names),
+        _ => {
+            let (why, remedy) =
+                (readiness::why(reason, name.as_deref()), readiness::remedy(reason, name.as_deref(), ""));
+            t!("protect-docker-lacks", node = node, why = why, remedy = remedy)
+        }
+    }
 }
 
 /// Says that the volumes of projects that share a network can return to different moments.
@@ -114,7 +130,9 @@ fn left_behind(plan: &ProtectPlan) -> Vec<Sentence> {
         let names = things
             .iter()
             .map(|it| it.service.as_ref().map_or(it.name.clone(), |by| format!("{} ({by})", it.name)));
-        let (kind, names) = (&things[0].kind, visible(&Vec::from_iter(names).join(", ")));
+        let (kind, names) = (&things[0].kind, Vec::from_iter(names));
+        let names =
+            if *kind == LeftKind::Library { format::paths(&names) } else { visible(&names.join(", ")) };
         let tone = if *kind == LeftKind::Excluded { Tone::Plain } else { Tone::Warn };
         (tone, t!("protect-left", kind = kind.as_str(), names = names))
     });

@@ -41,16 +41,36 @@ docker-compose up -d
 "#;
 
 impl Console {
-    /// Accepts all that is proposed for the first find.
-    fn protect(&mut self, unit: &str, form: &[&str], plan: &[&str], address: Ipv4Addr) {
+    /// Accepts all that is proposed for the find that these keys lead to.
+    fn protect(&mut self, (unit, keys): (&str, &str), form: &[&str], plan: &[&str], address: Ipv4Addr) {
         self.press("p");
         self.see(&["Protéger un service", unit]);
-        self.press(ENTER);
+        self.press(&format!("{keys}{ENTER}"));
         self.see(form);
         self.finish_form(plan);
         self.see_later(&["● Tout va bien.", &format!("DNS vers {address}.")]);
         self.close();
     }
+}
+
+/// Protects the Docker of the first node. Only the size has to be typed, because the lab's disks are small.
+pub fn protect_docker(cluster: &Cluster) {
+    let mut console = Console::open(cluster, 0);
+    console.see(&["Nœuds 3/3"]);
+    console.press("p");
+    console.see(&["Docker et tous ses conteneurs (4)"]);
+    console.press("\r\r\r\r1G\r");
+    console.see_later(&["Le Docker de node1 et tous ses conteneurs"]);
+    console.press(&DOWN.repeat(3));
+    console.see(&["Docker est entièrement protégé"]);
+    console.confirm();
+    console.0.see(&["● Tout va bien."], 4 * MAX_WAIT).unwrap();
+    console.close();
+    console.press("3/docker\r\r");
+    console.press("x");
+    console.see_later(&["Conteneurs 4", "shop_db_1", ":80"]);
+    println!("{}", console.0.shown());
+    console.quit();
 }
 
 /// Consoles on node2, one for each language.
@@ -102,12 +122,12 @@ fn protect_both(console: &mut Console) -> [Ipv4Addr; 2] {
     // The first free addresses of the lab's network.
     let [wiki, sql] = [240, 239].map(|host| Ipv4Addr::new(10, 77, 0, host));
     console.protect(
-        "compose:/srv/wiki",
+        ("compose:/srv/wiki", DOWN),
         &form,
         &["wiki_notes", "Le contrôle de santé réussit sur node1"],
         wiki,
     );
-    console.protect("postgresql:15/main", &["10.77.0."], &["devient le primaire"], sql);
+    console.protect(("postgresql:15/main", ""), &["10.77.0."], &["devient le primaire"], sql);
     [wiki, sql]
 }
 
@@ -271,8 +291,8 @@ fn a_whole_server_is_protected_by_one_wizard_on_debian_13() {
     let mut console = Console::open(&scene.server.cluster, 0);
     console.see(&["Nœuds 3/3", "témoin"]);
     console.press("p");
-    console.see(&["Tous les projets Compose"]);
-    console.press("\r\r\r\r512M\r");
+    console.see(&["Un service par projet Compose"]);
+    console.press(&format!("{DOWN}\r\r\r\r512M\r"));
     // The warnings come first, and fill a screen of 24 lines.
     console.see_later(&["Ces tâches cron ne basculent pas", "▼"]);
     console.scroll_to("basculeront ensemble");

@@ -1,14 +1,22 @@
 //! The life of a server whose Docker itself is the service.
 
+use std::path::PathBuf;
 use std::time::Instant;
 
 use sfha_proto::protect::{LeftKind, ProtectPlan, ProtectVerdict};
 use sfha_tests::cluster::{Cluster, MAX_WAIT, target_folder};
-use sfha_tests::lab::{LabOptions, Node, PLAIN_FOLDER, debian_13_with_services, wait_until};
+use sfha_tests::lab::{
+    LabOptions, Node, PLAIN_FOLDER, debian_13_with_services, debian_14_with_docker, wait_until,
+};
 
 use super::{Life, at_once, is_clean, run, start_projects_and_join, with_docker};
 
-const PROTECT: &str = "sfha protect --whole --size 1G --yes";
+#[path = "docker/conversion.rs"]
+mod conversion;
+#[path = "docker/month.rs"]
+pub mod month;
+
+const PROTECT: &str = "sfha protect --size 1G --yes";
 
 /// What runs after `habits.sh`, except its one-off job.
 const CONTAINERS: &str = "apart clock-clock-1 films follower plain shop-app-1 shop-db-1";
@@ -16,7 +24,7 @@ const CONTAINERS: &str = "apart clock-clock-1 films follower plain shop-app-1 sh
 const MOUNT_FILMS: &str = "mkdir -p /mnt/films /mnt/plain/films; echo >/mnt/plain/films/one
                            echo '/mnt/plain/films /mnt/films none bind' >>/etc/fstab; systemctl daemon-reload; mount /mnt/films";
 
-fn running(node: &Node) -> String {
+pub fn running(node: &Node) -> String {
     run(node, "docker ps --format '{{.Names}}' | tr _ - | sort | xargs").trim().to_owned()
 }
 
@@ -29,13 +37,19 @@ fn wait_for(node: &Node, script: &str) {
 const HAS_NO_DOCKER: &str = "! pgrep -l 'dockerd|containerd|busybox'";
 
 impl Life {
-    /// The second server has a container of its own, and lacks the disk with the films.
-    fn with_habits(cluster: Cluster) -> Self {
+    /// Nothing is protected yet.
+    fn with_projects(cluster: Cluster) -> Self {
         // The lab's overlay cannot rename a folder that comes from this machine.
         at_once(&cluster.lab().nodes()[..2], |node| drop(run(node, "rm -r /srv; mkdir /srv")));
         start_projects_and_join(&cluster);
         let mut life = Self::of(cluster);
         life.services = &["docker"];
+        life
+    }
+
+    /// The second server has a container of its own, and lacks the disk with the films.
+    fn with_habits(cluster: Cluster) -> Self {
+        let life = Self::with_projects(cluster);
         let (first, second) = (life.cluster.node(0), life.cluster.node(1));
         run(first, MOUNT_FILMS);
         run(first, include_str!("../../../applications/life/habits.sh"));
@@ -48,8 +62,7 @@ impl Life {
     fn of_docker(cluster: Cluster) -> Self {
         let life = Self::with_habits(cluster);
         let (cluster, first, second) = (&life.cluster, life.cluster.node(0), life.cluster.node(1));
-        let plan =
-            || cluster.ask::<ProtectPlan>(0, &["protect", "--whole", "--size", "1G", "--dry-run"]).unwrap();
+        let plan = || cluster.ask::<ProtectPlan>(0, &["protect", "--size", "1G", "--dry-run"]).unwrap();
         assert_eq!(plan().refusal().unwrap().details["name"], "own");
         assert!(run(first, &format!("! {PROTECT}")).contains("containers run there"));
         run(second, "docker kill own");
@@ -65,6 +78,7 @@ impl Life {
 
         println!("{}", run(first, PROTECT));
         assert_eq!(running(first), CONTAINERS);
+        wait_for(life.witness(), "sfha status | grep -E 'shop +shop.app.1 +running +:80 +CPU'");
         life
     }
 
@@ -84,7 +98,6 @@ impl Life {
         wait_for(first, "sfha status | grep '/mnt/films is empty'");
         self.failure.set(Some(Instant::now()));
         first.cut().unwrap();
-        self.is_taken_over_from(first);
         wait_for(second, "sfha status | grep 'container films lacks its files'");
         run(second, "docker inspect stopped; docker restart films; docker container prune --force");
         assert_eq!(running(second), CONTAINERS);
@@ -92,6 +105,7 @@ impl Life {
         assert_eq!(run(second, "ls /mnt/films"), "");
         run(second, MOUNT_FILMS);
         wait_for(second, "docker exec films busybox test -e /films/one && test -e /mnt/films/started");
+        self.is_taken_over_from(first);
         first.boot().unwrap();
     }
 
@@ -124,13 +138,13 @@ impl Life {
         run(
             holder,
             "docker volume create moved; data=$(docker volume inspect --format '{{.Mountpoint}}' moved)
-             mkdir /var/late; mv $data /var/late/data; ln -s /var/late/data $data
+             mkdir /var/lib/late; mv $data /var/lib/late/data; ln -s /var/lib/late/data $data
              docker run --detach --name late --volume moved:/data life sh /serve late 0",
         );
         run(holder, "docker exec late sh -c 'echo new >/data/file'");
         wait_for(holder, "sfha status | grep 'container late writes to a folder that is not replicated'");
-        assert!(run(holder, "sfha protect --yes").contains("/var/late"));
-        wait_for(holder, "mountpoint /var/late/data");
+        assert!(run(holder, "sfha protect --yes").contains("/var/lib/late"));
+        wait_for(holder, "mountpoint /var/lib/late/data");
         run(holder, "sfha status --wait 2m; sfha failover server --yes; sfha status --wait 2m");
         assert_eq!(run(self.other(holder), "docker exec late busybox cat /data/file"), "new\n");
         assert!(run(holder, "sfha service logs docker").contains("dockerd"));
@@ -140,7 +154,7 @@ impl Life {
     /// The standby mounts the disk of a replicated folder after sfha has mounted that folder.
     fn moves_to_a_disk_that_came_late(&self) {
         let next = self.other(self.holder());
-        run(next, "mount --mkdir --bind $(mktemp -d -p /mnt/plain) /var/late");
+        run(next, "mount --mkdir --bind $(mktemp -d -p /mnt/plain) /var/lib/late");
         run(next, "sfha failover server --yes; sfha status --wait 2m");
         assert_eq!(self.holder().index(), next.index());
         assert_eq!(
@@ -158,6 +172,29 @@ impl Life {
         );
         wait_for(holder, "! sfha status --exit-code && sfha status | grep lan9");
         run(holder, "docker network disconnect lan9 apart; docker network rm lan9; docker restart apart");
+    }
+
+    /// The container has a network and an anonymous volume to itself, and so has its image.
+    fn is_pruned_where_a_device_is_missing(&self) {
+        let (holder, next) = (self.holder(), self.other(self.holder()));
+        run(
+            holder,
+            "ln -s zero /dev/stick; docker network create radio; docker commit plain radio
+             docker run --detach --name radio --restart always --device /dev/stick --network radio --volume /keys radio
+             docker exec radio sh -c 'echo paired >/keys/one'",
+        );
+        wait_for(holder, "sfha status | grep /dev/stick");
+        self.failure.set(Some(Instant::now()));
+        run(holder, "sleep 5");
+        holder.cut().unwrap();
+        wait_for(next, "sfha status | grep 'container radio does not start'");
+        assert!(run(next, "docker system prune --all --volumes --force").contains("radio"));
+        run(next, "ln -s zero /dev/stick");
+        wait_for(next, "docker exec radio busybox grep paired /keys/one");
+        wait_for(next, "! docker inspect sfha-keeps-radio");
+        run(next, "docker rm --force radio");
+        self.is_taken_over_from(holder);
+        holder.boot().unwrap();
     }
 
     /// A unit of the owner would delete the project `clock` at this shutdown.
@@ -193,6 +230,10 @@ impl Life {
 
     fn is_given_back(&self) {
         let (holder, other) = (self.holder(), self.other(self.holder()));
+        // The replicated folders in `/var` would be written below the mount point of their disk.
+        run(holder, "echo 'LABEL=data /var ext4 nofail' >>/etc/fstab");
+        assert!(run(holder, "! sfha service remove docker --yes").contains("/var is not mounted"));
+        run(holder, "sed -i /^LABEL=data/d /etc/fstab");
         println!("{}", run(self.witness(), "sfha service remove docker --yes"));
         assert_eq!(running(holder), CONTAINERS);
         self.client.iter().for_each(|it| it.check(holder, None));
@@ -214,6 +255,7 @@ impl Life {
         self.step_of_docker("a restart of Docker", Self::has_its_docker_restarted_by_its_owner);
         self.step_of_docker("a holder that hangs", Self::has_its_holder_cut_off_while_all_hangs);
         self.step_of_docker("a missing interface", Self::warns_of_an_interface_that_the_standby_lacks);
+        self.step_of_docker("a prune without a device", Self::is_pruned_where_a_device_is_missing);
         self.step_of_docker("a reboot of the holder", Self::reboots_a_holder_with_a_unit_for_a_project);
         // This comes after the reboot: systemd would fail to unmount the mount that the late disk hides.
         self.step_of_docker("a new folder", Self::gets_a_container_that_writes_elsewhere);
@@ -299,16 +341,30 @@ fn docker_moves_with_all_its_containers() {
     life.is_given_back();
 }
 
-/// It ends on the second server.
 #[test]
 #[ignore = "needs the lab"]
 fn docker_moves_with_live_restore_and_the_other_image_store_and_cgroup_driver_on_debian_13() {
-    let system = debian_13_with_services(&target_folder().canonicalize().unwrap().join("tmp")).unwrap();
+    let settings = r#"{"live-restore": true, "features": {"containerd-snapshotter": true},
+                       "exec-opts": ["native.cgroupdriver=cgroupfs"]}"#;
+    lives_on(
+        debian_13_with_services(&target_folder().canonicalize().unwrap().join("tmp")).unwrap(),
+        settings,
+    );
+}
+
+/// These settings are the defaults of Docker 29.
+#[test]
+#[ignore = "needs the lab"]
+fn docker_moves_on_debians_next_release() {
+    let system = debian_14_with_docker(&target_folder().canonicalize().unwrap().join("tmp")).unwrap();
+    lives_on(system, r#"{"features": {"containerd-snapshotter": true}}"#);
+}
+
+/// It ends on the second server.
+fn lives_on(system: PathBuf, settings: &str) {
     let cluster =
         Cluster::fresh(LabOptions::unique("docker").of_system(system).with_volatile_disks()).unwrap();
     for node in &cluster.lab().nodes()[..2] {
-        let settings = r#"{"live-restore": true, "features": {"containerd-snapshotter": true},
-                           "exec-opts": ["native.cgroupdriver=cgroupfs"]}"#;
         node.write_file("/etc/docker/daemon.json", settings).unwrap();
         node.write_file(
             "/etc/containerd/config.toml",
@@ -323,4 +379,20 @@ fn docker_moves_with_live_restore_and_the_other_image_store_and_cgroup_driver_on
         life.step_of_docker("a move", |life| drop(run(life.witness(), "sfha failover server --yes")));
     }
     life.is_given_back();
+}
+
+/// The main job, by the console. It is short enough for each run of CI.
+#[test]
+#[ignore = "needs the lab"]
+fn docker_is_protected_by_default_and_survives_a_power_cut() {
+    let life = Life::with_projects(with_docker("docker-main"));
+    let first = life.cluster.node(0);
+    run(first, "docker run --detach --name plain life sh -c 'trap exit TERM; busybox sleep 1d & wait'");
+    let before = running(first);
+    let socket = "mkdir -p /run/user/1000; systemd-run --unit rootless --socket-property ListenStream=/run/user/1000/docker.sock true";
+    assert!(run(first, &format!("{socket}; ! {PROTECT}")).contains("rootless Docker runs there"));
+    run(first, "systemctl stop rootless.socket; rm -r /run/user/1000");
+    life.step("it is protected", |life| crate::console::protect::protect_docker(&life.cluster));
+    life.step("a power cut", Life::loses_the_power_of_its_holder);
+    assert_eq!(running(life.holder()), before);
 }

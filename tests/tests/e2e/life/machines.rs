@@ -4,11 +4,13 @@ use std::env;
 use std::path::Path;
 use std::time::Instant;
 
+use sfha_proto::protect::ProtectPlan;
 use sfha_tests::cluster::{Cluster, MAX_WAIT, VIP, package};
 use sfha_tests::database::{self, Writer};
 use sfha_tests::lab::Debian::{Bookworm, Trixie};
 use sfha_tests::lab::{Lab, LabOptions, Node, machine_system, wait_until};
 
+use super::docker::running;
 use super::{Life, at_once, run, shut_down};
 
 /// A machine begins with ifupdown. These give it another manager of its network, and each uses DHCP.
@@ -94,6 +96,23 @@ impl Life {
         assert_eq!(self.holder().index(), holder);
         run(self.holder(), &format!("{script}; sfha status --wait 2m"));
         assert_eq!(self.holder().index(), holder);
+    }
+
+    /// The witness serves it. The second server gets it by the command of the plan.
+    fn gets_a_share(&self) {
+        let export = "mkdir /share; echo '/share *(rw,no_root_squash,no_subtree_check)' >/etc/exports";
+        run(self.witness(), &format!("{export}; systemctl start nfs-server"));
+        let nas = self.witness().ip();
+        let script = format!(
+            "echo '{nas}:/share /mnt/nas nfs _netdev,nofail' >>/etc/fstab; mount --mkdir /mnt/nas
+             docker run --detach --name photos --restart always --volume /mnt/nas:/nas life \\
+                 sh -c 'echo start >>/nas/starts; trap exit TERM; busybox sleep 1d & wait'"
+        );
+        run(self.cluster.node(0), &script);
+        let plan = run(self.cluster.node(0), "sfha protect --size 1G --dry-run --json");
+        let plan: ProtectPlan = serde_json::from_str(&plan).unwrap();
+        assert_eq!(plan.steps.len(), 1, "{plan:#?}");
+        run(self.cluster.node(1), &plan.steps[0].command);
     }
 
     fn reboots_its_standby(&self) {
@@ -250,4 +269,40 @@ fn a_server_lives_from_its_upgrade_to_its_purge() {
             None => panic!("there is no step \"{name}\""),
         }
     }
+}
+
+/// Both servers have Debian 13: the status would warn of an older Docker.
+#[test]
+#[ignore = "needs the lab"]
+fn docker_itself_lives_through_reboots_its_upgrade_and_a_purge() {
+    let system = machine_system(Trixie, env!("CARGO_TARGET_TMPDIR").as_ref()).unwrap();
+    let options = LabOptions::unique("docker").of_machines(vec![system; 3]);
+    let cluster = Cluster::on(Lab::up(&options.switched_off()).unwrap());
+    at_once(cluster.lab().nodes(), |node| {
+        node.boot().unwrap();
+        install(node, &package().unwrap());
+        if node.index() < 2 {
+            run(node, "systemctl enable --now docker");
+        }
+    });
+    let life = Life::of_an_owner(cluster, Life::gets_a_share);
+    life.step("it is protected", |_| {});
+    let all = running(life.holder());
+    life.step("a reboot of the holder", Life::reboots_its_holder);
+    life.step("an upgrade of Docker", |life| {
+        at_once(life.servers(), |node| drop(run(node, "dpkg --install /root/docker/*.deb")));
+    });
+    assert_eq!(running(life.holder()), all);
+    let starts = || run(life.witness(), "cat /share/starts").lines().count();
+    let before = starts();
+    life.step("a power cut", Life::loses_the_power_of_its_holder);
+    assert_eq!(starts(), before + 1);
+
+    println!("== {PURGE}");
+    let holder = life.holder();
+    run(holder, "dpkg --purge sfha");
+    shut_down(holder);
+    holder.boot().unwrap();
+    super::is_clean(holder);
+    assert_eq!((running(holder), running(life.other(holder))), (all, String::new()));
 }

@@ -11,7 +11,7 @@ fn protected(label: &str, preparation: &str) -> (Scene, Inbox) {
     let inbox = Inbox::open(scene.server.cluster.lab()).unwrap();
     (0..2).for_each(|node| drop(scene.run_on(node, preparation)));
     scene.run(&format!(
-        "sfha alert add ops http://{INBOX}/json; sfha protect --size 512M --exclude /mnt/films"
+        "sfha alert add ops http://{INBOX}/json; sfha protect --each --size 512M --exclude /mnt/films"
     ));
     scene.wait_all_ok();
     (scene, inbox)

@@ -145,6 +145,19 @@ impl Held {
         self.resources.iter()
     }
 
+    /// The services that this node still has, although the cluster has them no more.
+    pub(super) fn removed_services(
+        &self,
+        cx: &GrantContext<'_>,
+    ) -> impl Iterator<Item = (&String, &Service)> {
+        self.iter().filter_map(|(name, hold)| match &hold.what {
+            Resource::Service { service, .. } if !cx.state.services.contains_key(name) => {
+                Some((name, service))
+            }
+            _ => None,
+        })
+    }
+
     pub(crate) fn get(&self, name: &str) -> Option<&Hold> {
         self.resources.get(name)
     }
@@ -427,6 +440,10 @@ impl Local {
     pub(crate) fn released(&mut self, cx: &GrantContext<'_>, out: &mut Outbox, name: &str) {
         let Some(hold) = self.held.resources.remove(name) else { return };
         out.dirty.mark(name);
+        if !hold.is_vip() && !cx.state.services.contains_key(name) {
+            let folders = self.held.removed_services(cx).filter(|(_, it)| it.is_shared_folder());
+            folders.for_each(|(folder, _)| out.dirty.mark(folder));
+        }
         let fault = match hold.phase {
             Phase::Releasing { fault, .. } => fault,
             Phase::Acquiring(_) | Phase::Active | Phase::Failed(_) => None,

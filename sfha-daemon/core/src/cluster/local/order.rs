@@ -69,6 +69,13 @@ impl Local {
     pub(super) fn may_release(&self, cx: &GrantContext<'_>, name: &str, now: Time) -> bool {
         let mut thens = cx.state.order().thens(name).iter();
         if self.held.without_quorum_since().is_none() {
+            // The order has forgotten removed services, but these may write to a removed folder until they have stopped.
+            let removed = || self.held.removed_services(cx);
+            if !cx.state.services.contains_key(name)
+                && removed().any(|(it, service)| it == name && service.is_shared_folder())
+            {
+                return removed().all(|(_, service)| service.is_shared_folder());
+            }
             let is_vip = self.held.get(name).is_some_and(Hold::is_vip);
             let is_stale = |name: &str| cx.ledger.is_stale_on(name, cx.me);
             if cx.state.order().chain(name).iter().any(|other| is_stale(other)) || is_stale(name) {

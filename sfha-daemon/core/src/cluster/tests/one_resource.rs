@@ -69,6 +69,20 @@ fn a_restart_stays_on_its_node_stops_what_needs_it_first_and_is_no_failure() {
 }
 
 #[test]
+fn a_shared_folder_that_is_removed_with_its_users_stops_after_them() {
+    let mut lab = lab(&[]);
+    let service = Box::new(Service { with: vec!["a".into()], ..Service::new("sfha-folder@files.service") });
+    lab.propose(1, 2, Command::AddService { name: "files".into(), service, check: None });
+    lab.slow.insert((1, super::harness::Slow::Stop));
+    let (removal, _) = lab.nodes[&1].state().without(&["app".into(), "files".into()].into()).unwrap();
+    lab.propose(1, 3, removal);
+    assert_eq!(active(&lab, &[1]), "a db files fs other");
+    lab.slow.clear();
+    lab.finish(super::harness::Slow::Stop, Ok(()));
+    assert_eq!(active(&lab, &[1]), "a db fs other");
+}
+
+#[test]
 fn a_service_in_maintenance_is_left_alone_with_what_it_needs_while_others_fail_over() {
     let mut lab = lab(&[]);
     lab.propose(2, 2, maintain(true));

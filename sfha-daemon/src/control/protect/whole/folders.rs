@@ -21,7 +21,11 @@ const MAX_STRANGER_BYTES: u64 = 100 << 20;
 const OF_A_USER: [&str; 2] = [".ssh", ".docker"];
 
 /// What is in these belongs to packages, or is mounted later, so none is replicated for the sake of its subfolders.
-const NO_PARENTS: [&str; 4] = ["/etc", "/media", "/usr", "/var"];
+const NO_PARENTS: [&str; 9] =
+    ["/etc", "/media", "/usr", "/var/cache", "/var/lib", "/var/local", "/var/opt", "/var/spool", "/var/www"];
+
+/// On a data disk, these are empty at times. They grow fast, and their files are linked into the libraries of that disk.
+const DOWNLOADS: [&str; 4] = ["download", "downloads", "torrents", "usenet"];
 
 /// What the planning asks about this node's disks. It asks nothing about a share.
 pub trait Disks {
@@ -98,8 +102,12 @@ pub fn choose(
     let mut folders = [include, &projects].concat();
     let used = facts.written.union(&facts.read).filter(is_new).filter(|it| !is_inside(it, &folders));
     let (mut small, mut libraries): (Vec<String>, Vec<String>) = used.cloned().partition(|it| may_go(it));
+    let is_for_downloads = |path: &str| {
+        is_inside(path, &facts.data_disks) && path.to_lowercase().split('/').any(|it| DOWNLOADS.contains(&it))
+    };
+    libraries.extend(small.extract_if(.., |it| is_for_downloads(it)));
     let large = Vec::from_iter(small.extract_if(.., |it| is_large(it, facts.written.contains(it))));
-    // A folder for downloads is empty at times, and has to be on the disk of the films beside it.
+    // A new folder for series will grow like the one for films beside it.
     let is_near = |path: &str, large: &str| {
         Path::new(path).starts_with(large)
             || (parent(large) == parent(path) && is_inside(path, &facts.data_disks))
@@ -111,7 +119,9 @@ pub fn choose(
     folders.extend(written);
     let staying = [&libraries[..], exclude].concat();
     while let Some(wider) = folders.iter().map(|it| parent(it)).find(|it| {
+        // Packages install themselves in `/opt`, which has to stay writable on each node.
         let is_allowed = may_go(it)
+            && *it != "/opt"
             && !contains(it, &staying)
             && !NO_PARENTS.iter().any(|top| Path::new(it).starts_with(top));
         is_allowed && !is_inside(it, &folders) && is_common_parent(it, &folders, &projects, disks)
@@ -206,10 +216,19 @@ mod tests {
             ("/srv/a:p /srv/b:p /srv/www", "/srv/a /srv/b |  | "),
             ("/opt/stacks/a:p /opt/stacks/b:p /opt/stacks/scripts /opt/containerd", "/opt/stacks |  | "),
             ("/opt/stacks/a:p /opt/stacks/b:p /opt/stacks/backups:l", "/opt/stacks/a /opt/stacks/b |  | "),
-            ("/home/me/src/app:p /home/me/src/other /home/me/src/third", "/home/me/src/app |  | "),
-            ("/home/me/a:p /home/me/b:p", "/home/me/a /home/me/b |  | "),
-            ("/home/me:p /home/me/data:w /home/me/.ssh:r", "/home/me/data | /home/me/.ssh | /home/me"),
+            (
+                "/home/$USER/src/app:p /home/$USER/src/other /home/$USER/src/third",
+                "/home/$USER/src/app |  | ",
+            ),
+            ("/home/$USER/a:p /home/$USER/b:p", "/home/$USER/a /home/$USER/b |  | "),
+            (
+                "/home/$USER:p /home/$USER/data:w /home/$USER/.ssh:r",
+                "/home/$USER/data | /home/$USER/.ssh | /home/$USER",
+            ),
             ("/opt/appdata/a/config:w /opt/appdata/b/config:w", "/opt/appdata |  | "),
+            ("/opt/services:p", "/opt/services |  | "),
+            ("/var/containers/a:w /var/containers/b:w", "/var/containers |  | "),
+            ("/var/lib/a/one:w /var/lib/a/two:w", "/var/lib/a/one /var/lib/a/two |  | "),
             ("/srv/a:p /srv/docker:t", "/srv/a |  | "),
             ("/srv/a:pt /srv/b:p /srv/a/data:w", "/srv/b |  | "),
             ("/etc/letsencrypt/live:r /var/www/site:w", "/etc/letsencrypt/live /var/www/site |  | "),
@@ -223,9 +242,11 @@ mod tests {
         for (server, expected) in [
             ("/mnt/nas:s /mnt/nas/photos:w /mnt/usb:dw", " | /mnt/nas/photos /mnt/usb | "),
             (
-                "/pool:d /pool/films:wl /pool/downloads:w /pool/appdata/a:w",
-                "/pool/appdata | /pool/downloads /pool/films | ",
+                "/pool:d /pool/films:wl /pool/series:w /pool/appdata/a:w",
+                "/pool/appdata | /pool/films /pool/series | ",
             ),
+            ("/pool:dw /pool/Downloads/done:w /pool/db:w", "/pool/db | /pool /pool/Downloads/done | "),
+            ("/data/downloads:w /data/other", "/data/downloads |  | "),
             ("/pool:d /pool/films:wl /pool/films/new:w", " | /pool/films /pool/films/new | "),
             ("/pool:dr /pool/db:w", "/pool/db | /pool | "),
             ("/pool:d /pool/photos:wli /pool/films:rl", "/pool/photos | /pool/films | "),

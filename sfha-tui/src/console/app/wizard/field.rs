@@ -59,6 +59,7 @@ pub enum Name {
     StandbyUnit,
     Folders,
     Exclude,
+    Include,
     Size,
     Snapshot,
     Site,

@@ -2,7 +2,7 @@
 
 use jiff::Timestamp;
 use ratatui::text::{Line, Span};
-use sfha_proto::inspect::{Container, ContainerState, ServiceLogLine};
+use sfha_proto::inspect::{ContainerState, ServiceLogLine};
 use sfha_proto::status::ServiceStatus;
 
 use super::{Lines, log};
@@ -20,7 +20,6 @@ const FAILURE_LINES: usize = 4;
 /// Keeps the graphs of adjacent copies apart.
 const HEADROOM: f64 = 1.4;
 const MAX_NAME_COLUMNS: usize = 24;
-const MAX_PORTS: usize = 3;
 
 pub fn pairs(app: &App, service: &ServiceStatus) -> Vec<Pair> {
     let Some(status) = &app.feed.status else { return Vec::new() };
@@ -58,14 +57,17 @@ pub fn containers(app: &App, width: usize) -> Lines {
     if containers.is_empty() {
         return Vec::new();
     }
-    let mut grid =
-        Grid::new([u8::MAX, u8::MAX, 1, 2, 3].map(|rank| Column::left(String::new(), rank)).into());
-    for container in containers {
-        let (tone, state) = state(container);
+    // The image of one of many containers matters less than what it uses.
+    let has_projects = containers.iter().any(|it| it.project.is_some());
+    let ranks: &[u8] =
+        if has_projects { &[4, u8::MAX, u8::MAX, 2, 1, 3] } else { &[u8::MAX, u8::MAX, 1, 2, 3] };
+    let mut grid = Grid::new(ranks.iter().map(|rank| Column::left(String::new(), *rank)).collect());
+    for (at, container) in containers.iter().enumerate() {
+        let (tone, state) = words::containers::state(container);
         let since = container.started_at.filter(|_| container.state != ContainerState::Exited);
         let since =
             since.map(|at| t!("incident-since", age = format::age(app.now.as_second().saturating_sub(at))));
-        let cells = vec![
+        let mut cells = vec![
             Span::styled(
                 theme::cut(&visible(&container.service), MAX_NAME_COLUMNS, app.look.utf8),
                 theme::plain(app),
@@ -73,31 +75,18 @@ pub fn containers(app: &App, width: usize) -> Lines {
             Span::styled(state, theme::tone(app, tone)),
             Span::styled(since.unwrap_or_default(), theme::dim(app)),
             Span::styled(visible(&container.image), theme::plain(app)),
-            Span::styled(usage(container), theme::plain(app)),
+            Span::styled(words::containers::usage(container), theme::plain(app)),
         ];
+        if has_projects {
+            let project =
+                theme::cut(&words::containers::project(containers, at), MAX_NAME_COLUMNS, app.look.utf8);
+            cells.insert(0, Span::styled(project, theme::dim(app)));
+        }
         grid.row(Row { mark: theme::mark(app, tone), cells, selected: false });
     }
     let mut lines = grid.lines(app, width, &[], |_| true);
     lines[0] = rule(app, width, t!("screen-containers", count = containers.len()), "");
     lines
-}
-
-fn usage(container: &Container) -> String {
-    let ports = container.ports.iter().take(MAX_PORTS).map(|port| format!(":{port}"));
-    let cpu = container.cpu_ms.map(|ms| t!("screen-container-cpu", time = format::span(ms / 1000)));
-    Vec::from_iter(ports.chain(cpu).chain(container.memory_bytes.map(format::size))).join("  ")
-}
-
-/// Never red: the state of the service tells whether to act.
-fn state(container: &Container) -> (Tone, String) {
-    match (&container.state, container.exit_code) {
-        (ContainerState::Exited, Some(0)) => (Tone::Dim, t!("screen-container-done")),
-        (ContainerState::Exited, Some(code)) => (Tone::Warn, t!("screen-container-exit", code = code)),
-        (state, _) => {
-            let tone = if *state == ContainerState::Running { Tone::Good } else { Tone::Warn };
-            (tone, t!("screen-container-state", state = visible(state.as_str())))
-        }
-    }
 }
 
 /// The graphs of all copies have the same scale.

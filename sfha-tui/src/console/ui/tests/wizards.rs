@@ -259,7 +259,7 @@ fn a_service_that_the_vip_cannot_reach_gets_a_warning() {
         ..Candidate::default()
     };
     let found =
-        Found { candidates: vec![app], mesh_address: Some("10.100.0.9/24".into()), lan_address: None };
+        Found { candidates: vec![app], mesh_address: Some("10.100.0.9/24".into()), ..Found::default() };
     stage.receive(LinkEvent::Answer { tag: 1, outcome: Ok(json!(found)) });
     stage.press("<plan>");
     assert_shows(&stage, "✗ app n’écoute pas");

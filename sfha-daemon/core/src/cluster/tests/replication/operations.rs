@@ -1,5 +1,6 @@
 //! Operations on real cores, with a fault before and after each of their orders.
 
+mod conversion;
 mod drill;
 
 use sfha_proto::Failure;
@@ -111,7 +112,7 @@ impl Scene {
         let request = self.requests;
         let event = match order {
             Order::Record(change) => Event::Propose { request, command: Command::Operation { change } },
-            Order::Precopy { .. } => {
+            Order::Precopy { .. } | Order::PrecopyBoth(_) => {
                 self.precopied += 1;
                 let transfer = Transfer { bytes: self.precopied, total_bytes: 10, elapsed_ms: 1 };
                 self.runner.precopied(Precopy {
@@ -123,6 +124,13 @@ impl Scene {
             Order::Resume { .. } => {
                 assert!(self.lab.holders("db").is_empty() && self.lab.done.contains(&"2 Release db".into()));
                 self.lab.done.push("resume".into());
+                return Ok(());
+            }
+            Order::CreateContainers { units, starts } => {
+                let state = self.core().state();
+                assert!(self.lab.holders("app").is_empty() && !state.services.contains_key("app"));
+                assert!(state.retired.get("app").is_none_or(|it| !it.nodes.contains(&2)));
+                self.lab.done.push(format!("{} {}", if starts { "start" } else { "create" }, units.len()));
                 return Ok(());
             }
             Order::Move { names, to } => {

@@ -85,16 +85,18 @@ fn candidate(app: &App, wizard: Option<&Wizard>) -> Candidate {
 fn fields(app: &App, target: Option<&str>) -> Vec<Field> {
     let (all, found) = (&app.wizards.loaded.found.candidates, candidate(app, app.wizards.open.as_ref()));
     let other = Choice { value: None, label: t!("protect-other") };
-    let together = server::choice(app);
-    let is_together = together.is_some() && app.wizards.open.as_ref().is_none_or(server::is_chosen);
-    let choices = together.into_iter().chain(all.iter().map(choice)).chain([other]).collect();
-    let proposed = if is_together { server::ALL } else { &found.unit };
+    let together = match &app.wizards.open {
+        Some(wizard) => server::is_chosen(wizard).then(|| wizard.text(Name::Target)),
+        None => server::proposed(app),
+    };
+    let choices = server::choices(app).into_iter().chain(all.iter().map(choice)).chain([other]).collect();
+    let proposed = together.as_ref().unwrap_or(&found.unit);
     let mut fields = vec![
         Field::choice(Name::Target, t!("field-service"), t!("hint-protect"), choices, Some(proposed))
             .listed(),
     ];
-    if is_together {
-        return [fields, server::fields(app)].concat();
+    if let Some(chosen) = &together {
+        return [fields, server::fields(app, chosen)].concat();
     }
     if all.is_empty() || app.wizards.open.is_some() && target.is_none() {
         fields.push(Field::text(Name::Unit, t!("field-unit"), t!("hint-unit")));
