@@ -8,6 +8,7 @@ mod alarms;
 mod console;
 mod databases;
 mod decisions;
+mod docker;
 mod holding;
 mod keepalived;
 mod large_volumes;
@@ -74,6 +75,8 @@ pub enum Part {
     LargeVolumes,
     /// A server with many projects, beside Compose alone.
     Server,
+    /// Docker itself, with 38 containers and 10 GB of images, beside a plain Docker.
+    Docker,
     /// Three sites on lines, beside keepalived, Pacemaker and Patroni.
     Sites,
     /// Up to 256 VIPs, beside keepalived.
@@ -115,6 +118,7 @@ pub fn run(plan: Plan, part: Part) -> (Report, Result<()>) {
         Part::Volumes => volumes::run(plan, &mut report),
         Part::LargeVolumes => large_volumes::run(plan, &mut report),
         Part::Server => server::run(plan, &mut report),
+        Part::Docker => docker::run(plan, &mut report),
         Part::Sites => sites::run(plan, &mut report),
         Part::ManyVips => many::run(plan, &mut report),
         Part::ManyServices => many_services::run(plan, &mut report),

@@ -26,7 +26,7 @@ fn packages(part: Part) -> Option<&'static [&'static str]> {
         Part::ManyServices => &["systemd"],
         Part::Rest | Part::Holding | Part::Scale | Part::Alarms => &["corosync"],
         Part::Wireguard => &["wireguard-go"],
-        Part::Server | Part::Peers | Part::Console => &[],
+        Part::Server | Part::Docker | Part::Peers | Part::Console => &[],
         Part::Decisions => return None,
     })
 }

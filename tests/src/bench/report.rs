@@ -137,6 +137,7 @@ impl Report {
             super::volumes::tables,
             super::large_volumes::table,
             super::server::tables,
+            super::docker::table,
             super::sites::table,
             super::many::table,
             super::many_services::table,

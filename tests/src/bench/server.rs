@@ -47,7 +47,7 @@ fn outages(plan: Plan, report: &mut Report) -> Result<()> {
         server.run(0, "docker kill $(docker ps --quiet); sleep 2")?;
         measure("own_start", FIRST_ADDRESS, &|| server.run(0, &start).map(drop))?;
     }
-    server.run(0, "sfha protect --size 512M --exclude /mnt/films")?;
+    server.run(0, "sfha protect --each --size 512M --exclude /mnt/films")?;
     for _ in 0..plan.runs {
         server.run(2, "sfha status --wait 3m; sleep 10")?;
         let holder = server.cluster.active_on("server", &[0, 1, 2]).context("no holder")?;
@@ -75,7 +75,7 @@ fn rest(plan: Plan, report: &mut Report) -> Result<()> {
             "for n in $(seq {count}); do mkdir /srv/p$n || continue; cd /srv/p$n
                 echo 'services: {{app: {{image: base, init: true, command: httpd -f, volumes: [./data:/data]}}}}' >compose.yaml
                 docker compose up --detach
-            done; cd; sfha protect --size 512M; sfha status --wait 3m"
+            done; cd; sfha protect --each --size 512M; sfha status --wait 3m"
         );
         server.run(0, &script)?;
         thread::sleep(SETTLE_TIME);
