@@ -24,8 +24,10 @@ const OF_A_USER: [&str; 2] = [".ssh", ".docker"];
 const NO_PARENTS: [&str; 9] =
     ["/etc", "/media", "/usr", "/var/cache", "/var/lib", "/var/local", "/var/opt", "/var/spool", "/var/www"];
 
-/// On a data disk, these are empty at times. They grow fast, and their files are linked into the libraries of that disk.
-const DOWNLOADS: [&str; 4] = ["download", "downloads", "torrents", "usenet"];
+/// These need their data disk, however small they are. Downloads grow fast, and are linked into the libraries of that disk.
+/// A backup must not share a volume with what it saves.
+const OF_THEIR_DISK: [&str; 9] =
+    ["download", "downloads", "torrents", "usenet", "backup", "backups", "borg", "kopia", "restic"];
 
 /// What the planning asks about this node's disks. It asks nothing about a share.
 pub trait Disks {
@@ -102,10 +104,11 @@ pub fn choose(
     let mut folders = [include, &projects].concat();
     let used = facts.written.union(&facts.read).filter(is_new).filter(|it| !is_inside(it, &folders));
     let (mut small, mut libraries): (Vec<String>, Vec<String>) = used.cloned().partition(|it| may_go(it));
-    let is_for_downloads = |path: &str| {
-        is_inside(path, &facts.data_disks) && path.to_lowercase().split('/').any(|it| DOWNLOADS.contains(&it))
+    let needs_its_disk = |path: &str| {
+        is_inside(path, &facts.data_disks)
+            && path.to_lowercase().split('/').any(|it| OF_THEIR_DISK.contains(&it))
     };
-    libraries.extend(small.extract_if(.., |it| is_for_downloads(it)));
+    libraries.extend(small.extract_if(.., |it| needs_its_disk(it)));
     let large = Vec::from_iter(small.extract_if(.., |it| is_large(it, facts.written.contains(it))));
     // A new folder for series will grow like the one for films beside it.
     let is_near = |path: &str, large: &str| {
@@ -246,6 +249,7 @@ mod tests {
                 "/pool/appdata | /pool/films /pool/series | ",
             ),
             ("/pool:dw /pool/Downloads/done:w /pool/db:w", "/pool/db | /pool /pool/Downloads/done | "),
+            ("/usb:d /usb/restic:w /usb/app:w", "/usb/app | /usb/restic | "),
             ("/data/downloads:w /data/other", "/data/downloads |  | "),
             ("/pool:d /pool/films:wl /pool/films/new:w", " | /pool/films /pool/films/new | "),
             ("/pool:dr /pool/db:w", "/pool/db | /pool | "),
