@@ -56,7 +56,7 @@ pub(super) fn run(plan: Plan, report: &mut Report) -> Result<()> {
     }
     cluster.join(1, &cluster.init(0)?.token)?;
     server.run(2, &format!("sfha join --witness {}", cluster.token(0)?.token))?;
-    server.run(0, "sfha protect --size 16G --yes")?;
+    server.run(0, "sfha protect --size 18G --yes")?;
     note(1, down_since(&server, 0, None)?);
     cluster.lab().nodes().iter().try_for_each(|it| it.sync_disk())?;
     note(4, lag_of_an_import(&server)?);
