@@ -84,7 +84,7 @@ service-container = { $problem ->
        *[unhealthy] container { $name } is unhealthy
     }
 service-containers-stopped = to start it, use Docker or “sfha service restart { $name }”
-service-containers-docker-stopped = it starts again with “systemctl start docker” on its node, but not during maintenance
+service-containers-docker-stopped = to start it again, run “systemctl start docker” on its node, after any maintenance
 service-containers-not-in-project = put its COMPOSE_PROFILES or COMPOSE_FILE into the project's .env and restart the service, or remove the container
 service-containers-no-image = sfha is trying to fetch it; if no node or registry has it, load the image that “sfha service logs { $name }” names, or restore a snapshot of another version
 service-containers-removed = to bring it back, use Compose; if the project is gone for good, run “sfha service remove { $name }”
@@ -1603,7 +1603,10 @@ not-ready-remedy = { $reason ->
         [other-settings] Use the same on all nodes (PostgreSQL: pg_hba.conf, pg_ident.conf; a volume: the UIDs), then reload.
         [too-few-nodes] It takes three nodes, and more copies in sync than min_copies.
         [check-pending] Details: sfha health
-        [no-interface] Check the interface and its address, or change “interface” in config.yml.
+        [no-interface] { $service ->
+            [docker] A macvlan or ipvlan network of Docker lies on it. Give that node an interface of that name.
+           *[other] Check the interface and its address, or change “interface” in config.yml.
+        }
         [no-link] Check the cable and the switch port.
         [no-gateway] Check the network between the node and its gateway.
         [check-failed] Details: sfha health

@@ -86,7 +86,7 @@ service-container = { $problem ->
        *[unhealthy] contrôle de santé du conteneur { $name } en échec
     }
 service-containers-stopped = pour le démarrer, utilisez Docker ou « sfha service restart { $name } »
-service-containers-docker-stopped = il redémarre avec « systemctl start docker » sur son nœud, sauf en maintenance
+service-containers-docker-stopped = il redémarre avec « systemctl start docker » sur son nœud, une fois toute maintenance terminée
 service-containers-not-in-project = mettez COMPOSE_PROFILES ou COMPOSE_FILE dans le .env du projet et redémarrez le service, ou supprimez le conteneur
 service-containers-no-image = sfha tente de la récupérer ; si aucun nœud ni registre ne l’a, chargez l’image qu’indique « sfha service logs { $name } », ou restaurez un instantané d’une autre version
 service-containers-removed = pour le recréer, utilisez Compose ; si le projet est abandonné, lancez « sfha service remove { $name } »
@@ -1616,7 +1616,10 @@ not-ready-remedy = { $reason ->
         [other-settings] Alignez-les sur tous les nœuds (PostgreSQL : pg_hba.conf, pg_ident.conf ; volume : les UID), puis rechargez.
         [too-few-nodes] Il faut trois nœuds, et plus de copies à jour que min_copies.
         [check-pending] Détails : sfha health
-        [no-interface] Vérifiez l’interface et son adresse, ou modifiez « interface » dans config.yml.
+        [no-interface] { $service ->
+            [docker] Un réseau macvlan ou ipvlan de Docker repose sur elle. Donnez à ce nœud une interface de ce nom.
+           *[other] Vérifiez l’interface et son adresse, ou modifiez « interface » dans config.yml.
+        }
         [no-link] Vérifiez le câble et le port du commutateur.
         [no-gateway] Vérifiez le réseau entre le nœud et sa passerelle.
         [check-failed] Détails : sfha health

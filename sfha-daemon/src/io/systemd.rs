@@ -224,7 +224,13 @@ impl Systemd {
 
     /// Restarts a unit and waits for its job.
     pub async fn restart(&self, unit: &str) -> Result<(), SystemdError> {
-        self.job("restart", unit, JOB_TIMEOUT).await
+        self.restart_within(unit, JOB_TIMEOUT).await
+    }
+
+    /// # Errors
+    /// As [`Self::restart`].
+    pub async fn restart_within(&self, unit: &str, limit: Duration) -> Result<(), SystemdError> {
+        self.job("restart", unit, limit).await
     }
 
     async fn job(&self, action: &'static str, unit: &str, limit: Duration) -> Result<(), SystemdError> {

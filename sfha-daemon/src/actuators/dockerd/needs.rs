@@ -213,6 +213,10 @@ impl Needs {
         absent
     }
 
+    pub(super) fn absent_interfaces(&self) -> BTreeSet<String> {
+        self.interfaces.iter().filter(|it| !has_interface(it)).cloned().collect()
+    }
+
     /// All that this node lacks, the worst first. `own` is its Docker.
     pub(super) async fn lacks(
         &self,
@@ -228,12 +232,7 @@ impl Needs {
                 .filter(|it| !Path::new(it).exists())
                 .map(|it| (Obstacle::NoDevice, it.clone())),
         );
-        // Docker makes the interface of a VLAN itself.
-        let has =
-            |name: &str| Path::new("/sys/class/net").join(name.split('.').next().unwrap_or(name)).exists();
-        all.extend(
-            self.interfaces.iter().filter(|it| !has(it)).map(|it| (Obstacle::NoInterface, it.clone())),
-        );
+        all.extend(self.absent_interfaces().into_iter().map(|it| (Obstacle::NoInterface, it)));
         let is_foreign = |it: &&IpAddr| {
             !vips.contains(it)
                 && UdpSocket::bind((**it, 0)).is_err_and(|it| it.kind() == io::ErrorKind::AddrNotAvailable)
@@ -241,6 +240,11 @@ impl Needs {
         all.extend(self.addresses.iter().filter(is_foreign).map(|it| (Obstacle::NoAddress, it.to_string())));
         all
     }
+}
+
+/// Docker makes the interface of a VLAN itself, so its parent is enough.
+pub(super) fn has_interface(name: &str) -> bool {
+    Path::new("/sys/class/net").join(name.split('.').next().unwrap_or(name)).exists()
 }
 
 /// The folders of this node that are mounts of a volume.

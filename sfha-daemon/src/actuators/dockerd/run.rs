@@ -16,7 +16,7 @@ use sfha_proto::status::ContainerProblem;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::{info, warn};
 
-use super::needs::replicated_folders;
+use super::needs::{has_interface, replicated_folders};
 use super::readiness::Report;
 use super::spares::Spares;
 use super::tracker::{Doing, Tracker};
@@ -53,6 +53,7 @@ pub async fn run() -> Result<()> {
     let of_containerd = needs.setup.as_ref().map_or(&setup.roots[1], |it| &it.roots[1]);
     ensure!(*of_containerd == setup.roots[1], "the root of containerd has to be {of_containerd} here, too");
     admission::install(&root)?;
+    let late_interfaces = needs.absent_interfaces();
     systemd.start_within(docker::UNIT, START_TIMEOUT).await?;
     let found = patiently(docker::info).await.context("Docker has started, but does not answer")?;
     ensure!(found.docker_root_dir == root, "Docker uses {} instead of {root}", found.docker_root_dir);
@@ -71,6 +72,7 @@ pub async fn run() -> Result<()> {
         refusals: BTreeMap::new(),
         looks: Looks::default(),
         spares: Spares::default(),
+        late_interfaces,
     };
     patiently(async || docker.look().await).await?;
     // A container that shares the network of another one only starts after it.
@@ -101,6 +103,8 @@ struct Docker {
     refusals: BTreeMap<String, String>,
     looks: Looks,
     spares: Spares,
+    /// The interfaces that were missing when Docker started.
+    late_interfaces: BTreeSet<String>,
 }
 
 fn is_maintained() -> bool {
@@ -117,7 +121,9 @@ impl Docker {
             let mut outcome = self.look().await;
             if outcome.is_ok() && tried.elapsed() >= INTERVAL && !is_maintained() {
                 self.restart_held().await;
+                let come = BTreeSet::from_iter(self.late_interfaces.extract_if(.., |it| has_interface(it)));
                 outcome = self.start_pending().await.map(drop);
+                self.restart_for(&come, systemd).await;
                 tried = Instant::now();
             }
             if outcome.is_ok() && !is_maintained() {
@@ -228,6 +234,20 @@ impl Docker {
             self.look().await?;
         }
         Ok((1..pending.len()).contains(&self.tracker.pending().len()))
+    }
+
+    /// Docker only sets a macvlan network up when it starts. It restarts if a container still waits for one of these
+    /// `interfaces`, which have come since, and all that ran is started again.
+    async fn restart_for(&mut self, interfaces: &BTreeSet<String>, systemd: &Systemd) {
+        let pending = self.tracker.pending();
+        let mut needed =
+            pending.iter().filter_map(|id| self.known.get(id)).flat_map(|(_, it)| &it.interfaces);
+        let Some(interface) = needed.find(|it| interfaces.contains(*it)) else { return };
+        info!(interface, "restarting Docker, which has started without that interface");
+        self.tracker = Tracker::new(self.tracker.wanted().to_vec());
+        if let Err(error) = systemd.restart_within(docker::UNIT, START_TIMEOUT).await {
+            warn!(%error, "cannot restart Docker");
+        }
     }
 
     async fn tend_spares(&mut self) {

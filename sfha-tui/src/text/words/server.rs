@@ -1,5 +1,6 @@
 //! The plan of `sfha protect`.
 
+use sfha_core::config::docker;
 use sfha_proto::protect::{LeftKind, PlannedService, ProtectPlan, ProtectVerdict, SharedNetwork};
 use sfha_proto::readiness::{NotReady, Obstacle};
 
@@ -68,8 +69,10 @@ fn lack(all: &[NotReady]) -> String {
         Obstacle::NoData => t!("protect-docker-lacks-files", node = node, names = names),
         Obstacle::NoDevice => t!("protect-docker-lacks-devices", node = node, names = names),
         _ => {
-            let (why, remedy) =
-                (readiness::why(reason, name.as_deref()), readiness::remedy(reason, name.as_deref(), ""));
+            let (why, remedy) = (
+                readiness::why(reason, name.as_deref()),
+                readiness::remedy(reason, name.as_deref(), docker::NAME),
+            );
             t!("protect-docker-lacks", node = node, why = why, remedy = remedy)
         }
     }

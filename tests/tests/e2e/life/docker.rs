@@ -163,7 +163,7 @@ impl Life {
         );
     }
 
-    fn warns_of_an_interface_that_the_standby_lacks(&self) {
+    fn moves_to_a_server_whose_interface_comes_late(&self) {
         let holder = self.holder();
         run(
             holder,
@@ -171,7 +171,15 @@ impl Life {
              docker network connect lan9 apart; docker restart apart",
         );
         wait_for(holder, "! sfha status --exit-code && sfha status | grep lan9");
-        run(holder, "docker network disconnect lan9 apart; docker network rm lan9; docker restart apart");
+        let next = self.other(holder);
+        self.failure.set(Some(Instant::now()));
+        holder.cut().unwrap();
+        wait_for(next, "sfha status | grep 'container apart does not start'");
+        run(next, "ip link add lan9 type veth");
+        wait_for(next, "docker exec apart sh -c : && docker exec follower sh -c :");
+        run(next, "docker network disconnect lan9 apart; docker network rm lan9; docker restart apart");
+        self.is_taken_over_from(holder);
+        holder.boot().unwrap();
     }
 
     /// The container has a network and an anonymous volume to itself, and so has its image.
@@ -254,7 +262,7 @@ impl Life {
         self.step_of_docker("Docker on the standby", Self::starts_no_docker_on_its_standby);
         self.step_of_docker("a restart of Docker", Self::has_its_docker_restarted_by_its_owner);
         self.step_of_docker("a holder that hangs", Self::has_its_holder_cut_off_while_all_hangs);
-        self.step_of_docker("a missing interface", Self::warns_of_an_interface_that_the_standby_lacks);
+        self.step_of_docker("a missing interface", Self::moves_to_a_server_whose_interface_comes_late);
         self.step_of_docker("a prune without a device", Self::is_pruned_where_a_device_is_missing);
         self.step_of_docker("a reboot of the holder", Self::reboots_a_holder_with_a_unit_for_a_project);
         // This comes after the reboot: systemd would fail to unmount the mount that the late disk hides.
