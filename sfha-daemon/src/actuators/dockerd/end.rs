@@ -101,14 +101,15 @@ async fn tidy() -> Result<()> {
 
 fn is_bridge_of_docker(name: &str) -> bool {
     let is_id = |id: &str| id.len() == 12 && id.chars().all(|it| it.is_ascii_hexdigit());
-    name == "docker0" || name.strip_prefix("br-").is_some_and(is_id)
+    ["docker0", "docker_gwbridge"].contains(&name) || name.strip_prefix("br-").is_some_and(is_id)
 }
 
 #[cfg(test)]
 mod tests {
     #[test]
     fn the_bridges_of_the_operator_stay() {
-        let names = ["docker0", "br-0123456789ab", "br0", "br-lan", "br-guest-wlan-0", "vmbr0"];
-        assert_eq!(names.map(super::is_bridge_of_docker), [true, true, false, false, false, false]);
+        let names =
+            ["docker0", "docker_gwbridge", "br-0123456789ab", "br0", "br-lan", "br-guest-wlan-0", "vmbr0"];
+        assert_eq!(names.map(super::is_bridge_of_docker), [true, true, true, false, false, false, false]);
     }
 }

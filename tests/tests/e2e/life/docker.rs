@@ -400,6 +400,11 @@ fn docker_is_protected_by_default_and_survives_a_power_cut() {
     let socket = "mkdir -p /run/user/1000; systemd-run --unit rootless --socket-property ListenStream=/run/user/1000/docker.sock true";
     assert!(run(first, &format!("{socket}; ! {PROTECT}")).contains("rootless Docker runs there"));
     run(first, "systemctl stop rootless.socket; rm -r /run/user/1000");
+    // The Swarm leaves a bridge behind, with the subnet that a project has on the first server.
+    let second = life.other(first);
+    run(second, &format!("docker swarm init --advertise-addr {}", second.ip()));
+    assert!(run(first, &format!("! {PROTECT}")).contains("part of a Swarm"));
+    run(second, "docker swarm leave --force");
     life.step("it is protected", |life| crate::console::protect::protect_docker(&life.cluster));
     life.step("a power cut", Life::loses_the_power_of_its_holder);
     assert_eq!(running(life.holder()), before);
