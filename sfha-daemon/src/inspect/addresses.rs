@@ -31,8 +31,8 @@ pub async fn on_lan(state: &ClusterState, me: NodeId, online: &BTreeSet<NodeId>)
         .filter(|ip| local.iter().all(|it| it.address.addr() != *ip))
         .take(TRIED)
         .collect();
-    let answered =
-        conflict::probe(own.index, mac, &nodes.iter().chain(&tried).copied().collect()).await.ok()?;
+    let asked = nodes.iter().chain(&tried).copied().collect();
+    let answered = conflict::probe(own.index, mac, Some(own.address.addr()), &asked).await.ok()?;
     let free = tried.into_iter().find(|ip| !answered.contains_key(ip))?;
     IpNet::new(free, own.address.prefix_len())
         .ok()
@@ -54,8 +54,11 @@ pub async fn obstacle(ip: IpAddr, interface: Option<String>, is_new: bool) -> Op
     if !is_new {
         return None;
     }
-    let is_own = netlink.local_addresses().await.ok()?.iter().any(|it| it.address.addr() == ip);
-    let is_used = is_own || !conflict::probe(link.index, link.mac?, &[ip].into()).await.ok()?.is_empty();
+    let local = netlink.local_addresses().await.ok()?;
+    let own = local.iter().find(|it| !it.ours && it.index == link.index && it.address.contains(&ip));
+    let own = own.map(|it| it.address.addr());
+    let is_used = local.iter().any(|it| it.address.addr() == ip)
+        || !conflict::probe(link.index, link.mac?, own, &[ip].into()).await.ok()?.is_empty();
     is_used.then_some(ResourceProblem::DuplicateAddress)
 }
 

@@ -22,7 +22,7 @@ use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval, timeout_at};
 
-use super::announce::{Mac, arp_probe, link_layer_address, neighbour_solicitation};
+use super::announce::{Mac, arp_probe, arp_request, link_layer_address, neighbour_solicitation};
 use super::filter::{accept, load_byte, skip_unless};
 use super::packet::PacketSocket;
 
@@ -159,16 +159,17 @@ pub struct Questions {
 
 impl Questions {
     /// Starts to listen; the first probe is sent by the first call of [`Self::next`].
-    pub fn begin(
-        interface_index: u32,
-        mac: Mac,
+    fn begin(
+        (interface_index, mac): (u32, Mac),
+        own: Option<IpAddr>,
         addresses: &BTreeSet<IpAddr>,
         every: Duration,
     ) -> io::Result<Self> {
         let family = addresses.first().copied().unwrap_or(Ipv4Addr::UNSPECIFIED.into());
-        let frame = |address: &IpAddr| match address {
-            IpAddr::V4(v4) => arp_probe(mac, *v4).to_vec(),
-            IpAddr::V6(v6) => neighbour_solicitation(mac, *v6).to_vec(),
+        let frame = |address: &IpAddr| match (address, own) {
+            (IpAddr::V4(v4), Some(IpAddr::V4(own))) => arp_request(mac, own, *v4).to_vec(),
+            (IpAddr::V4(v4), _) => arp_probe(mac, *v4).to_vec(),
+            (IpAddr::V6(v6), _) => neighbour_solicitation(mac, *v6).to_vec(),
         };
         let mut ticks = interval(every);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -183,10 +184,10 @@ impl Questions {
         })
     }
 
-    /// As [`Self::begin`], at the interval needed to decide whether addresses of lost nodes
+    /// Starts to listen. The probes come at the interval needed to decide whether addresses of lost nodes
     /// [are free](sfha_core::probing::silence).
     pub fn about_lost(interface_index: u32, mac: Mac, addresses: &BTreeSet<IpAddr>) -> io::Result<Self> {
-        Self::begin(interface_index, mac, addresses, SILENCE / QUESTIONS)
+        Self::begin((interface_index, mac), None, addresses, SILENCE / QUESTIONS)
     }
 
     /// The probes sent and the answers received so far.
@@ -228,13 +229,18 @@ impl Questions {
 
 /// Probes for addresses of one family that this node is about to take, and returns those in use with the Ethernet
 /// address of their host. Waits for [`PROBE_TIMEOUT`], or until all addresses are claimed.
+///
+/// With this node's `own` address in that network, the questions are ordinary ARP requests. Use them for addresses that
+/// may well be another host's: dhcpcd takes a probe for a claim, and gives its address up after two within 10 s.
 pub async fn probe(
     interface_index: u32,
     mac: Mac,
+    own: Option<IpAddr>,
     addresses: &BTreeSet<IpAddr>,
 ) -> io::Result<BTreeMap<IpAddr, Mac>> {
     let end = Instant::now() + PROBE_TIMEOUT;
-    let mut questions = Questions::begin(interface_index, mac, addresses, PROBE_TIMEOUT / PROBE_COUNT)?;
+    let mut questions =
+        Questions::begin((interface_index, mac), own, addresses, PROBE_TIMEOUT / PROBE_COUNT)?;
     let mut taken = BTreeMap::new();
     while taken.len() < addresses.len() {
         let Ok(claim) = timeout_at(end, questions.next()).await else { break };

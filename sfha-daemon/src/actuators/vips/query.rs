@@ -62,7 +62,7 @@ impl Query {
     ) -> Self {
         let task = tokio::spawn(async move {
             let addresses = candidates.iter().map(|(_, _, address)| *address).collect();
-            let taken = conflict::probe(index, mac, &addresses).await.unwrap_or_else(|error| {
+            let taken = conflict::probe(index, mac, None, &addresses).await.unwrap_or_else(|error| {
                 warn!(?addresses, %error, "cannot check for duplicate addresses");
                 BTreeMap::new()
             });

@@ -68,7 +68,7 @@ fn a_probe_finds_addresses_in_use() {
                 (V6.into(), "fd00::101".parse().unwrap()),
             ] {
                 let answers = async |asked: &[IpAddr]| {
-                    probe(index("v0"), MAC, &asked.iter().copied().collect()).await.unwrap()
+                    probe(index("v0"), MAC, None, &asked.iter().copied().collect()).await.unwrap()
                 };
                 assert_eq!(answers(&[taken]).await, [(taken, OTHER)].into());
                 assert_eq!(answers(&[free]).await, [].into());
@@ -76,6 +76,16 @@ fn a_probe_finds_addresses_in_use() {
             }
         });
     });
+}
+
+#[test]
+#[ignore = "needs root"]
+fn a_node_with_an_address_asks_as_any_neighbour_does() {
+    let ((node, neighbour), own) = (neighbours(), Ipv4Addr::new(192, 0, 2, 7));
+    let ask = async move || probe(index("v0"), MAC, Some(own.into()), &[V4.into()].into()).await.unwrap();
+    assert_eq!(node.run(move || runtime().block_on(ask())), [(V4.into(), OTHER)].into());
+    // A kernel learns nothing from a probe.
+    assert!(neighbour.run(|| ip("neighbour show dev v1")).contains("192.0.2.7"));
 }
 
 #[test]

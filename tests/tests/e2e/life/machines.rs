@@ -253,12 +253,15 @@ impl Life {
     }
 }
 
+fn kept() -> Option<Life> {
+    Some(Life::of(Cluster::on(Lab::attach(&env::var("SFHA_LAB").ok()?).unwrap())))
+}
+
 /// `SFHA_STEPS` selects steps, with commas between them. `SFHA_LAB` plays them in a lab that `SFHA_KEEP` has kept.
 #[test]
 #[ignore = "needs the lab"]
 fn a_server_lives_from_its_upgrade_to_its_purge() {
-    let kept = env::var("SFHA_LAB").map(|it| Life::of(Cluster::on(Lab::attach(&it).unwrap())));
-    let mut life = kept.unwrap_or_else(|_| protected_machines());
+    let mut life = kept().unwrap_or_else(protected_machines);
     database::sql(life.holder_of("db").unwrap(), "truncate writes").unwrap();
     life.database = Some(Writer::start(life.cluster.lab(), &[VIP.parse().unwrap()]).unwrap());
     let all = STEPS.map(|(name, _)| name).join(",") + "," + PURGE;
@@ -271,10 +274,8 @@ fn a_server_lives_from_its_upgrade_to_its_purge() {
     }
 }
 
-/// Both servers have Debian 13: the status would warn of an older Docker.
-#[test]
-#[ignore = "needs the lab"]
-fn docker_itself_lives_through_reboots_its_upgrade_and_a_purge() {
+/// Both servers have Debian 13: the status would warn of an older Docker. Its dhcpcd must not take the search for a VIP for a conflict.
+fn machines_with_a_protected_docker() -> Life {
     let system = machine_system(Trixie, env!("CARGO_TARGET_TMPDIR").as_ref()).unwrap();
     let options = LabOptions::unique("docker").of_machines(vec![system; 3]);
     let cluster = Cluster::on(Lab::up(&options.switched_off()).unwrap());
@@ -286,6 +287,16 @@ fn docker_itself_lives_through_reboots_its_upgrade_and_a_purge() {
         }
     });
     let life = Life::of_an_owner(cluster, Life::gets_a_share);
+    run(life.cluster.node(1), "! journalctl --identifier dhcpcd | grep claims");
+    life
+}
+
+/// `SFHA_LAB` plays the steps in a lab that `SFHA_KEEP` has kept.
+#[test]
+#[ignore = "needs the lab"]
+fn docker_itself_lives_through_reboots_its_upgrade_and_a_purge() {
+    let mut life = kept().unwrap_or_else(machines_with_a_protected_docker);
+    life.services = &["docker"];
     life.step("it is protected", |_| {});
     let all = running(life.holder());
     life.step("a reboot of the holder", Life::reboots_its_holder);
