@@ -14,6 +14,9 @@ pub struct NotReady {
     /// The interface, gateway, check, unit or resource that the reason is about.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
+    /// The node does take the service over, but some of its containers wait.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub starts_partly: bool,
 }
 
 /// Says that a Compose project has to run on the same node as another service, although no setting ensures that.
@@ -140,10 +143,15 @@ impl Obstacle {
         )
     }
 
-    /// Whether containers wait because of this obstacle.
+    /// Whether only some containers of a service wait because of this obstacle. A single project fails as a whole for
+    /// lack of hardware, but Docker itself starts all other containers.
     #[must_use]
-    pub fn is_of_data(&self) -> bool {
-        matches!(self, Self::NoData | Self::VolumeElsewhere)
+    pub fn is_partial(&self, is_docker: bool) -> bool {
+        match self {
+            Self::NoData | Self::VolumeElsewhere => true,
+            Self::NoDevice | Self::NoInterface | Self::NoAddress => is_docker,
+            _ => false,
+        }
     }
 }
 
@@ -171,10 +179,10 @@ impl Readiness<'_> {
         !self.ready_on.is_empty() || !self.not_ready.is_empty()
     }
 
-    /// Whether the obstacle is something to repair. On the holder, only absent data hinders the resource.
+    /// Whether the obstacle is something to repair. On the holder, only what keeps containers waiting is.
     #[must_use]
     pub fn is_hindered_by(&self, found: &NotReady) -> bool {
-        !found.reason.is_expected() && (self.holder != Some(&found.node) || found.reason.is_of_data())
+        !found.reason.is_expected() && (self.holder != Some(&found.node) || found.starts_partly)
     }
 
     /// Whether the node holds the resource or could take it over. A replica that is late with its replay counts,

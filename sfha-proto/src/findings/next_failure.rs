@@ -30,7 +30,7 @@ pub(super) fn find<'a>(status: &'a ClusterStatus, found: &mut Findings<'a>) {
 }
 
 fn takeovers<'a>(status: &'a ClusterStatus, found: &mut Findings<'a>) {
-    // A project without some of its data does fail over, and has a finding of its own.
+    // A service without some of its data or devices does fail over, and has a finding of its own.
     let points = ignoring_data(status).assess_safety().single_points;
     for point in &points {
         found.warning(&Node(point.node.clone()), Fault::SinglePoint(point.clone()));
@@ -48,9 +48,9 @@ fn takeovers<'a>(status: &'a ClusterStatus, found: &mut Findings<'a>) {
     }
 }
 
-/// The status in which a node is ready although a takeover would leave data behind, or have containers wait for it.
+/// The status in which a node is ready although a takeover would leave data behind, or have containers wait.
 fn ignoring_data(status: &ClusterStatus) -> Cow<'_, ClusterStatus> {
-    let is_it = |found: &NotReady| found.reason == Obstacle::LocalData || found.reason.is_of_data();
+    let is_it = |found: &NotReady| found.reason == Obstacle::LocalData || found.starts_partly;
     let mut status = Cow::Borrowed(status);
     if status.services.iter().flat_map(|it| &it.not_ready).any(is_it) {
         for service in &mut status.to_mut().services {
@@ -64,12 +64,11 @@ fn ignoring_data(status: &ClusterStatus) -> Cow<'_, ClusterStatus> {
 fn needs_repair(status: &ClusterStatus, resource: Readiness<'_>, found: &NotReady, is_at_risk: bool) -> bool {
     let mut copies = status.services.iter().filter(|it| it.name == resource.name).flat_map(|it| &it.copies);
     match found.reason {
+        _ if found.starts_partly => true,
         Obstacle::NoLink
         | Obstacle::NoGateway
         | Obstacle::NoGuard
         | Obstacle::LocalData
-        | Obstacle::NoData
-        | Obstacle::VolumeElsewhere
         | Obstacle::OldDocker
         | Obstacle::OtherDockerSetting
         | Obstacle::OtherSettings

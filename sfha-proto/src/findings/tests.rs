@@ -103,8 +103,10 @@ fn resources_and_their_checks() {
 
 #[test]
 fn an_obstacle_is_a_warning_if_it_is_a_fault_or_leaves_no_other_node() {
-    let lacking = |ready: &[&str], others: &[&str], reason| {
-        let not_ready = Vec::from_iter(others.iter().map(|node| json!({"node": node, "reason": reason})));
+    let lacking = |ready: &[&str], others: &[&str], reason: &str| {
+        let starts_partly = crate::readiness::Obstacle::from(reason).is_partial(true);
+        let one = |node| json!({"node": node, "reason": reason, "starts_partly": starts_partly});
+        let not_ready = Vec::from_iter(others.iter().map(one));
         json!({"services/0/ready_on": ready, "services/0/not_ready": not_ready})
     };
     check(&[
@@ -118,6 +120,8 @@ fn an_obstacle_is_a_warning_if_it_is_a_fault_or_leaves_no_other_node() {
         ),
         (lacking(&["node1"], &["node2", "node3"], "local-data"), "warning not-ready db"),
         (lacking(&["node1"], &["node2", "node3"], "no-data"), "warning not-ready db"),
+        (lacking(&["node1"], &["node2", "node3"], "no-device"), "warning not-ready db"),
+        (lacking(&["node2", "node3"], &["node1"], "no-device"), "warning not-ready db"),
     ]);
 }
 

@@ -317,7 +317,8 @@ impl Server {
             let mut absent = Vec::new();
             for (reason, subject) in docker_nodes::survey(runtime, &node, &needs).await?.lacks {
                 absent.extend((reason == Obstacle::NoData).then(|| subject.clone()));
-                shown.not_ready.push(NotReady { node: node.clone(), reason, name: Some(subject) });
+                let (name, starts_partly) = (Some(subject), reason.is_partial(true));
+                shown.not_ready.push(NotReady { node: node.clone(), reason, name, starts_partly });
             }
             let commands = steps::commands(&absent, &shown.node, &sources());
             shown

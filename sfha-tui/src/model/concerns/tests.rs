@@ -71,6 +71,7 @@ fn a_node_that_could_not_take_over_is_a_concern_if_it_is_broken_or_no_other_one_
             node: (*node).to_owned(),
             reason: (*reason).into(),
             name: Some("eth7".to_owned()),
+            starts_partly: false,
         };
         vip.not_ready = not_ready.iter().map(one).collect();
         concerns(&status).into_iter().map(|concern| concern.text).collect()

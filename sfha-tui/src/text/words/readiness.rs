@@ -87,6 +87,7 @@ pub fn parse(text: &str) -> (Obstacle, Option<&str>) {
 pub struct Hindered<'a> {
     pub reason: &'a Obstacle,
     name: Option<&'a str>,
+    starts_partly: bool,
     pub nodes: Vec<&'a str>,
     pub resources: Vec<&'a str>,
 }
@@ -104,7 +105,7 @@ impl Hindered<'_> {
                     data = visible(self.name.unwrap_or_default())
                 )
             }
-            _ if self.reason.is_of_data() => {
+            _ if self.starts_partly => {
                 t!("not-ready-absent", nodes = nodes, names = names, why = why(self.reason, self.name))
             }
             _ => t!("not-ready", nodes = nodes, names = names, why = why(self.reason, self.name)),
@@ -133,7 +134,8 @@ pub fn grouped<'a>(obstacles: impl Iterator<Item = (&'a str, &'a NotReady)>) -> 
     let mut by_node = BTreeMap::<_, Hindered<'a>>::new();
     for (resource, found) in obstacles {
         let (reason, name, node) = (&found.reason, found.name.as_deref(), found.node.as_str());
-        let new = || Hindered { reason, name, nodes: vec![node], resources: Vec::new() };
+        let starts_partly = found.starts_partly;
+        let new = || Hindered { reason, name, starts_partly, nodes: vec![node], resources: Vec::new() };
         by_node.entry((reason.as_str(), name, node)).or_insert_with(new).resources.push(resource);
     }
     let mut all: Vec<Hindered<'a>> = by_node.into_values().collect();

@@ -63,7 +63,7 @@ fn conclusion(plan: &ProtectPlan) -> Vec<Sentence> {
 
 /// Several folders, or several devices, that one node lacks; or else one other thing.
 fn lack(all: &[NotReady]) -> String {
-    let NotReady { node, reason, name } = &all[0];
+    let NotReady { node, reason, name, .. } = &all[0];
     let (node, names) = (node.as_str(), format::paths(all.iter().flat_map(|it| &it.name)));
     match reason {
         Obstacle::NoData => t!("protect-docker-lacks-files", node = node, names = names),

@@ -32,23 +32,36 @@ impl View<'_> {
                 Some(condition) if condition.is_guard_down => Some((Obstacle::NoGuard, None)),
                 _ => None,
             };
-            let note = |found: Found, ready_on: &mut Vec<String>, not_ready: &mut Vec<NotReady>| match found {
-                Some((reason, name)) => not_ready.push(NotReady { node: node.name.clone(), reason, name }),
-                None => ready_on.push(node.name.clone()),
-            };
+            let note =
+                |resource: &str, found: Found, ready_on: &mut Vec<_>, not_ready: &mut Vec<_>| match found {
+                    Some((reason, name)) => {
+                        let starts_partly = self.is_partial(resource, &reason);
+                        not_ready.push(NotReady { node: node.name.clone(), reason, name, starts_partly });
+                    }
+                    None => ready_on.push(node.name.clone()),
+                };
 
             for vip in vips.iter_mut() {
                 let is_refused = vip.carrier.get(&node.name).is_some_and(|report| report.error.is_some());
                 let detail = general.clone().or_else(|| self.vip_obstacle(&vip.name, node.id, is_refused));
-                note(self.obstacle(&vip.name, node.id, detail), &mut vip.ready_on, &mut vip.not_ready);
+                note(
+                    &vip.name,
+                    self.obstacle(&vip.name, node.id, detail),
+                    &mut vip.ready_on,
+                    &mut vip.not_ready,
+                );
             }
             for service in services.iter_mut() {
                 let detail = general.clone().or_else(|| self.service_obstacle(&service.name, node.id));
                 let found = self.obstacle(&service.name, node.id, detail).or_else(|| of_services.clone());
                 let found = found.or_else(|| self.data_left_behind(&service.name, node.id));
-                note(found, &mut service.ready_on, &mut service.not_ready);
+                note(&service.name, found, &mut service.ready_on, &mut service.not_ready);
             }
         }
+    }
+
+    fn is_partial(&self, name: &str, obstacle: &Obstacle) -> bool {
+        self.state.services.get(name).is_some_and(|it| obstacle.is_partial(it.is_docker()))
     }
 
     /// The verdict of placement, unless `detail` says more.
@@ -104,18 +117,18 @@ impl View<'_> {
     fn service_obstacle(&self, name: &str, node: NodeId) -> Found {
         let service = self.state.services.get(name)?;
         let standby_unit = self.ledger.standby_units.get(name).and_then(|nodes| nodes.get(&node));
+        let lack = self.local.conditions.condition_of(self, node).and_then(|it| it.lacks.get(name)).cloned();
         if self.ledger.lacks_unit(name, node) {
             Some((Obstacle::NoUnit, Some(service.unit.clone())))
-        } else if let Some(lack) =
-            self.local.conditions.condition_of(self, node).and_then(|it| it.lacks.get(name))
-        {
-            Some(lack.clone())
+        } else if lack.as_ref().is_some_and(|(it, _)| !self.is_partial(name, it)) {
+            lack
         } else if let Some(obstacle) = self.copy_obstacle(name, node) {
             Some((obstacle, None))
         } else if matches!(standby_unit, Some(StandbyUnit::Failed(_))) {
             Some((Obstacle::StandbyUnit, service.standby_unit.clone()))
         } else {
-            None
+            // This comes last, because such a node counts as one that takes over.
+            lack
         }
     }
 
