@@ -65,7 +65,7 @@ pub use crate::plan::volume::folder::{Content, first_unrestored};
 pub use crate::plan::volume::rights::open_parent;
 pub use backup::run;
 pub use containers::{DOCKER_STOPPED, KEEPER_MARK, is_docker_stopped};
-pub use folders::detach_where;
+pub use folders::{ACCEPTED, detach_where};
 pub use mounts::{Mount, mounts_of};
 pub use project::{RESTORE_MARK, note_project_again};
 pub use protocol::{Destination, Order, Precopied, RELAY, Request, Source, Survey, Unfit, socket};

@@ -1,5 +1,6 @@
 //! The folders of the application on the host, and what is mounted on them.
 
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::ErrorKind;
 use std::os::unix::fs::MetadataExt as _;
@@ -17,6 +18,9 @@ use super::mounts::{Mount, mounts};
 use super::tree;
 use crate::plan::volume::folder::Content;
 use crate::system;
+
+/// By a file of this name, the owner says that a folder is meant to be as it is.
+pub const ACCEPTED: &str = ".sfha-accept";
 
 /// Returns the device on which a path lies, ignoring a mount on the path itself.
 pub fn disk_of(path: &Path) -> String {
@@ -52,12 +56,24 @@ pub fn check(top: &Path, folder: &str) -> Result<()> {
 }
 
 /// Fails if a folder is meant to be on a disk that is not mounted. That disk would later hide what is written there now.
-pub fn check_mounted(folder: &str) -> Result<()> {
+/// `/etc/fstab` does not name all disks, as with ZFS, so those that were `seen` count, too.
+pub fn check_mounted(folder: &str, seen: &BTreeSet<PathBuf>) -> Result<()> {
     let table = system::read_bytes("/etc/fstab".as_ref())?;
-    let absent = disks_above(folder, &String::from_utf8_lossy(&table))
+    let listed = disks_above(folder, &String::from_utf8_lossy(&table)).into_iter().map(PathBuf::from);
+    let mut all = listed.chain(seen.iter().filter(|it| Path::new(folder).starts_with(it)).cloned());
+    let absent = all.find(|it| mount_on(it).is_none() && !it.join(ACCEPTED).exists());
+    absent.map_or(Ok(()), |it| Err(anyhow!(DriverProblem::NoDisk.about(&it.to_string_lossy()))))
+}
+
+/// The mount points above these folders. A parent that is only mounted on itself is no disk.
+pub fn mounted_disks(folders: &[String]) -> BTreeSet<PathBuf> {
+    let is_above =
+        |point: &Path| folders.iter().any(|it| Path::new(it).ancestors().skip(1).any(|it| it == point));
+    mounts()
         .into_iter()
-        .find(|it| mount_on(it.as_ref()).is_none());
-    absent.map_or(Ok(()), |it| Err(anyhow!(DriverProblem::NoDisk.about(&it))))
+        .filter(|it| is_above(&it.point) && it.device != disk_of(&it.point))
+        .map(|it| it.point)
+        .collect()
 }
 
 /// The mount points of an `fstab` that are above a folder.
@@ -312,5 +328,15 @@ mod tests {
     fn only_the_disks_above_a_folder_count() {
         let table = "UUID=1 / ext4\n # UUID=2 /mnt ext4\n/swap none swap\nUUID=3\t/mnt/my\\040disk/ xfs\r\nUUID=4 /mnt/my xfs";
         assert_eq!(super::disks_above("/mnt/my disk/app", table), ["/", "/mnt/my disk/"]);
+    }
+
+    #[test]
+    fn a_disk_that_was_seen_has_to_be_mounted_unless_its_owner_does_without_it() {
+        let pool = tempfile::tempdir().unwrap();
+        let (folder, seen) = (format!("{}/app", pool.path().display()), [pool.path().to_owned()].into());
+        assert!(super::check_mounted(&folder, &[].into()).is_ok());
+        assert!(super::check_mounted(&folder, &seen).is_err());
+        std::fs::write(pool.path().join(super::ACCEPTED), "").unwrap();
+        assert!(super::check_mounted(&folder, &seen).is_ok());
     }
 }

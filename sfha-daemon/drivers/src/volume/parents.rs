@@ -157,13 +157,17 @@ impl Writer<'_> {
         Ok(changed_parents(&state.lineage.parents, &self.state().own_parents, own))
     }
 
-    /// Passes on what an operator has changed on this primary.
+    /// Passes on what an operator has changed on this primary, and notes its disks.
     pub fn note_own_parents(&self) -> Result<()> {
         let (own, state) = (self.known_parents(), self.state());
         primary::note_parents(
             self,
             changed_parents(&state.lineage.parents, &state.own_parents, own.clone()),
         )?;
+        let disks = folders::mounted_disks(&self.settings().volume.folders);
+        if !disks.is_subset(&state.own_disks) {
+            self.save(|state| state.own_disks.extend(disks.clone()))?;
+        }
         if state.own_parents == own { Ok(()) } else { self.save(|state| state.own_parents = own) }
     }
 }

@@ -164,7 +164,7 @@ impl Store {
         let mut needed = BTreeMap::new();
         for (folder, source) in left {
             folders::check(self.top(), folder)?;
-            folders::check_mounted(folder)?;
+            folders::check_mounted(folder, &self.state().own_disks)?;
             needed.entry(folders::disk_of(folder.as_ref())).or_insert((folder, 0)).1 +=
                 tree::bytes(source).saturating_sub(tree::bytes(&staging(folder)));
         }

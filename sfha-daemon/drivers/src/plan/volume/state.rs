@@ -145,6 +145,9 @@ pub struct State {
     /// The folders above the replicated ones, as this node had them when it was last the primary.
     #[serde(default)]
     pub own_parents: Parents,
+    /// The mount points above the replicated folders that this node has had as the primary.
+    #[serde(default)]
+    pub own_disks: BTreeSet<PathBuf>,
     /// The containers that have an older mount of a folder, and that a restart would delete.
     #[serde(default)]
     pub outdated_containers: Vec<OutdatedContainer>,

@@ -6,14 +6,12 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, thread};
 
+use sfha_drivers::volume::ACCEPTED;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout_at};
 
 use super::super::mounts::{self, HostMount};
 use super::{Content, Medium, Sight, Site};
-
-/// By a file of this name, the owner says that a folder is meant to be as it is.
-const ACCEPTED: &str = ".sfha-accept";
 
 /// The mount points of a system with several partitions.
 const OF_THE_SYSTEM: [&str; 7] = ["/etc", "/home", "/opt", "/root", "/srv", "/usr", "/var"];
