@@ -30,6 +30,9 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// empty pipe for each.
 const FILL_TIME: Duration = Duration::from_millis(1);
 
+/// A first copy waits this long for Docker to start its containers, which need the same disk and processors.
+const START_TIME: Duration = Duration::from_mins(2);
+
 /// A stop does not wait for a copy that has got nothing for this long.
 const SILENCE: Duration = Duration::from_secs(5);
 
@@ -38,8 +41,11 @@ const GRACE: Duration = Duration::from_millis(300);
 
 /// Ends with the connection, or when this node follows another one.
 pub fn feed(store: &Store, link: &mut Link, copy: IpAddr, generation: u64) -> Result<()> {
-    let want = link.receive()?;
+    let want: Want = link.receive()?;
     wait(store, link, |it| it.state.live != Live::Unused && it.state.led >= generation)?;
+    if want.has.is_empty() && store.settings().is_docker() {
+        store.wait(START_TIME, |it| it.state.live != Live::Open || it.active_since.is_some());
+    }
     let outcome = send_all(store, link, copy, want);
     note_activity(store, copy, None);
     outcome

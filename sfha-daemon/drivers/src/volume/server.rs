@@ -439,6 +439,7 @@ fn confirm(store: &Arc<Store>) -> Result<Answer> {
         OtherData
     );
     store.memory().active_since.get_or_insert_with(Instant::now);
+    store.announce();
     if new.is_empty() {
         return Ok(Answer::Done);
     }
