@@ -98,6 +98,12 @@ pub(crate) fn tear_down(place: &Place) -> Result<()> {
     group.remove();
     forget_machines(|name| name.starts_with(&place.prefix()));
     let dir = place.dir();
+    for data in
+        fs::read_dir(&dir).into_iter().flatten().flatten().flat_map(|it| it.path().join("data").read_link())
+    {
+        // sfha locks the folders below its mounts, and nothing could delete them. This fails for each symbolic link.
+        let _ = run("chattr", &["-R", "-f", "-i", &data.to_string_lossy()]);
+    }
     if is_mount_point(&dir) {
         // First as `umount -R` does it, node by node, so that nothing hangs on; then whatever is left, lazily.
         run("umount", &["-R", "-l", &dir.to_string_lossy()])?;
