@@ -27,6 +27,9 @@ const RUN_STATE: [&str; 4] = [
     "/run/containerd/io.containerd.runtime.v2.task",
 ];
 
+/// The database in Docker's `data-root` that describes its networks. Each record is JSON with sorted keys.
+const NETWORKS: &str = "network/files/local-kv.db";
+
 pub async fn end(patience: Duration) -> Result<()> {
     let systemd = Systemd::default();
     if timeout(patience, stop_gently(&systemd, patience)).await.is_err() {
@@ -91,25 +94,43 @@ async fn tidy() -> Result<()> {
     unless_absent(fs::remove_file(GROUPS_OF_RUN))?;
     // The bridge of a network that is removed on another node would keep its route, and hide a new network.
     let netlink = Netlink::open_quiet()?;
+    // A Docker that has never run has no such file.
+    let networks = fs::read(Path::new(&roots()?[0]).join(NETWORKS)).unwrap_or_default();
+    let networks = String::from_utf8_lossy(&networks);
     for name in fs::read_dir("/sys/class/net")?.flatten().flat_map(|it| it.file_name().into_string()) {
-        if is_bridge_of_docker(&name) {
+        if is_bridge_of_docker(&name, &networks) {
             netlink.link_delete(&name).await?;
         }
     }
     Ok(())
 }
 
-fn is_bridge_of_docker(name: &str) -> bool {
+/// A bridge with a name of the owner's choice counts if Docker has created it, and would delete it with its network.
+/// Only Docker's record of its `networks` says so. One that carries a port of the node is never Docker's alone.
+fn is_bridge_of_docker(name: &str, networks: &str) -> bool {
     let is_id = |id: &str| id.len() == 12 && id.chars().all(|it| it.is_ascii_hexdigit());
-    ["docker0", "docker_gwbridge"].contains(&name) || name.strip_prefix("br-").is_some_and(is_id)
+    ["docker0", "docker_gwbridge"].contains(&name)
+        || name.strip_prefix("br-").is_some_and(is_id)
+        || (networks.contains(&format!(r#""BridgeIfaceCreator":1,"BridgeName":"{name}""#))
+            && !has_own_port(name))
+}
+
+/// Whether a bridge has a port that leads to no container.
+fn has_own_port(bridge: &str) -> bool {
+    let ports = fs::read_dir(format!("/sys/class/net/{bridge}/brif")).into_iter().flatten().flatten();
+    ports.map(|it| it.file_name()).any(|it| !it.as_encoded_bytes().starts_with(b"veth"))
 }
 
 #[cfg(test)]
 mod tests {
     #[test]
     fn the_bridges_of_the_operator_stay() {
-        let names =
-            ["docker0", "docker_gwbridge", "br-0123456789ab", "br0", "br-lan", "br-guest-wlan-0", "vmbr0"];
-        assert_eq!(names.map(super::is_bridge_of_docker), [true, true, true, false, false, false, false]);
+        let networks = r#"{"BridgeIfaceCreator":1,"BridgeName":"br-mail"} {"BridgeIfaceCreator":2,"BridgeName":"br-lan"}"#;
+        for name in ["docker0", "docker_gwbridge", "br-0123456789ab", "br-mail"] {
+            assert!(super::is_bridge_of_docker(name, networks), "{name}");
+        }
+        for name in ["br0", "br-lan", "br-m", "br-guest-wlan-0", "vmbr0"] {
+            assert!(!super::is_bridge_of_docker(name, networks), "{name}");
+        }
     }
 }
