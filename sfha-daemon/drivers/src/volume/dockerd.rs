@@ -33,6 +33,9 @@ pub const OF_PROJECTS: &str = "/var/lib/sfha";
 /// The file in Docker's `data-root` that says what its containers need of a node.
 pub const NEEDS: &str = "sfha-needs.json";
 
+/// The file in Docker's `data-root` that describes the containers that a prune would delete while they wait.
+pub const SPARES: &str = "sfha-spares.json";
+
 /// Docker has this long to stop its containers for an import. It keeps their own limits.
 const STOP_SECONDS: u64 = 600;
 
@@ -151,7 +154,11 @@ fn own(root: &str) -> PathBuf {
 /// Starts Docker without sfha, once its volume is gone. This can be repeated after an interruption.
 pub(super) fn give_back() -> Result<()> {
     if !is_managed() {
-        return Ok(());
+        // A conversion has stopped these containers, and its volume has failed before it could take Docker over.
+        if !recall_running(OF_PROJECTS)?.is_empty() {
+            start_all(OF_PROJECTS);
+        }
+        return forget_running(OF_PROJECTS);
     }
     let roots = roots()?;
     for root in &roots {
@@ -165,9 +172,8 @@ pub(super) fn give_back() -> Result<()> {
         discard::move_aside(&own(root))?;
     }
     fs::create_dir_all(GATE)?;
-    // The service is gone, so a failure is left to Docker's owner.
-    start_all(&roots[0]).unwrap_or_else(|error| eprintln!("{error:#}"));
-    [RUNNING, NEEDS].iter().try_for_each(|it| system::remove(&Path::new(&roots[0]).join(it)))?;
+    start_all(&roots[0]);
+    [RUNNING, NEEDS, SPARES].iter().try_for_each(|it| system::remove(&Path::new(&roots[0]).join(it)))?;
     system::remove(MANAGED.as_ref())?;
     match fs::remove_dir(GATE) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
@@ -175,15 +181,17 @@ pub(super) fn give_back() -> Result<()> {
     }
 }
 
-fn start_all(root: &str) -> Result<()> {
-    system::systemctl(&["start", "docker.service"])?;
-    match recall_running(root)?.as_slice() {
-        [] => Ok(()),
-        ids => {
-            containers::docker(&Vec::from_iter(["start"].into_iter().chain(ids.iter().map(String::as_str))))
-                .map(drop)
+/// Starts Docker, and the containers of the record in that folder. The service is gone, so a failure is left to their owner.
+fn start_all(root: &str) {
+    let start = || -> Result<()> {
+        system::systemctl(&["start", "docker.service"])?;
+        let ids = recall_running(root)?;
+        if !ids.is_empty() {
+            containers::docker(&Vec::from_iter(["start"].into_iter().chain(ids.iter().map(String::as_str))))?;
         }
-    }
+        Ok(())
+    };
+    start().unwrap_or_else(|error| eprintln!("{error:#}"));
 }
 
 /// Unmounts what Docker has mounted for containers in these folders. A mount directly in one is a disk of the operator.

@@ -66,12 +66,12 @@ pub async fn run() -> Result<()> {
     (needs.setup, needs.driver) = (Some(setup), found.driver);
     let mut docker = Docker {
         tracker: Tracker::new(recall_running(&root)?),
+        spares: Spares::recall(&root),
         needs,
         root,
         known: BTreeMap::new(),
         refusals: BTreeMap::new(),
         looks: Looks::default(),
-        spares: Spares::default(),
         late_interfaces,
     };
     patiently(async || docker.look().await).await?;
@@ -123,7 +123,7 @@ impl Docker {
                 self.restart_held().await;
                 let come = BTreeSet::from_iter(self.late_interfaces.extract_if(.., |it| has_interface(it)));
                 outcome = self.start_pending().await.map(drop);
-                self.restart_for(&come, systemd).await;
+                self.restart_for(&come, systemd).await?;
                 tried = Instant::now();
             }
             if outcome.is_ok() && !is_maintained() {
@@ -237,17 +237,16 @@ impl Docker {
     }
 
     /// Docker only sets a macvlan network up when it starts. It restarts if a container still waits for one of these
-    /// `interfaces`, which have come since, and all that ran is started again.
-    async fn restart_for(&mut self, interfaces: &BTreeSet<String>, systemd: &Systemd) {
+    /// `interfaces`, which have come since, and all that ran is started again. If that fails, so does the service: its record of
+    /// what ran is then still whole.
+    async fn restart_for(&mut self, interfaces: &BTreeSet<String>, systemd: &Systemd) -> Result<()> {
         let pending = self.tracker.pending();
         let mut needed =
             pending.iter().filter_map(|id| self.known.get(id)).flat_map(|(_, it)| &it.interfaces);
-        let Some(interface) = needed.find(|it| interfaces.contains(*it)) else { return };
+        let Some(interface) = needed.find(|it| interfaces.contains(*it)) else { return Ok(()) };
         info!(interface, "restarting Docker, which has started without that interface");
         self.tracker = Tracker::new(self.tracker.wanted().to_vec());
-        if let Err(error) = systemd.restart_within(docker::UNIT, START_TIMEOUT).await {
-            warn!(%error, "cannot restart Docker");
-        }
+        systemd.restart_within(docker::UNIT, START_TIMEOUT).await.context("cannot restart Docker")
     }
 
     async fn tend_spares(&mut self) {

@@ -2,15 +2,20 @@
 //!
 //! On its usual node that container runs, so a prune spares it. Here Docker takes it for stopped. An idle container
 //! therefore keeps its image and its Docker volumes in use, and sfha creates it again if a prune removes it.
+//! Its description is noted in the volume, so that this also holds after a power cut or a move.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use sfha_drivers::volume::dockerd::SPARES;
 use tokio::time::Instant;
 use tracing::{info, warn};
 
+use super::{note, noted};
 use crate::actuators::compose::idle_container;
 use crate::io::docker::networks::{self, Network};
 use crate::io::docker::{self, Container, images};
@@ -21,28 +26,61 @@ const PRUNE_TIME: Duration = Duration::from_secs(30);
 /// The value of the label of these keepers.
 const MARK: &str = "docker";
 
+#[derive(Serialize, Deserialize)]
 struct Spare {
-    container: Container,
-    /// It has the secrets of the container's environment.
+    /// It has the secrets of the container's environment, as Docker's own files beside the note have.
     described: Value,
     networks: Vec<Network>,
+    is_pruned: bool,
+    /// This process has seen the container, so Docker's events tell how it went.
+    #[serde(skip)]
+    is_watched: bool,
+    #[serde(skip)]
     gone_since: Option<Instant>,
 }
 
-/// By the name of the container.
-#[derive(Default)]
-pub struct Spares(BTreeMap<String, Spare>);
+pub struct Spares {
+    file: PathBuf,
+    /// By the name of the container.
+    all: BTreeMap<String, Spare>,
+}
+
+/// What becomes of a container that has gone.
+#[derive(Debug, PartialEq, Eq)]
+enum Fate {
+    Runs,
+    /// Its owner may have removed it, so it is created, but not started.
+    Rests,
+    Undecided,
+    Forgotten,
+}
+
+/// `was_pruned` is what Docker's events say.
+fn fate(was_pruned: Option<bool>, is_watched: bool, gone_for: Duration) -> Fate {
+    match was_pruned {
+        Some(true) => Fate::Runs,
+        None if !is_watched => Fate::Rests,
+        None if gone_for < PRUNE_TIME => Fate::Undecided,
+        _ => Fate::Forgotten,
+    }
+}
 
 fn keeper_of(name: &str) -> String {
     format!("sfha-keeps-{name}")
 }
 
 impl Spares {
-    /// Takes the containers that are `pending`, and the names of `all`. Returns the IDs of those that it has created again.
-    /// A failure is logged, and the next call tries again.
+    /// Takes Docker's `data-root`.
+    pub fn recall(root: &str) -> Self {
+        let file = Path::new(root).join(SPARES);
+        Self { all: noted(&file).unwrap_or_default(), file }
+    }
+
+    /// Takes the containers that are `pending`, and the names of `all`. Returns the IDs of those that it has created again,
+    /// and that are meant to run. A failure is logged, and the next call tries again.
     pub async fn tend(&mut self, pending: &[&Container], all: &BTreeSet<&str>) -> Vec<String> {
         let mut created = Vec::new();
-        let names = pending.iter().map(|it| it.name()).chain(self.0.keys().map(String::as_str));
+        let names = pending.iter().map(|it| it.name()).chain(self.all.keys().map(String::as_str));
         for name in BTreeSet::from_iter(names.map(str::to_owned)) {
             let outcome = match pending.iter().find(|it| it.name() == name) {
                 Some(container) => self.keep(container).await,
@@ -52,21 +90,22 @@ impl Spares {
             if let Err(error) = outcome {
                 warn!(container = name, %error, "cannot keep a container from a prune");
             }
+            note(&self.file, &self.all);
         }
         created
     }
 
     async fn keep(&mut self, container: &Container) -> io::Result<()> {
         let name = container.name();
-        if self.0.get(name).is_none_or(|it| it.container.id != container.id) {
+        if self.all.get(name).is_none_or(|it| !it.is_watched || it.described["Id"] != container.id) {
             let Some(described) = docker::described(&container.id).await? else { return Ok(()) };
-            let mut networks = self.0.remove(name).map(|it| it.networks).unwrap_or_default();
+            let mut networks = self.all.remove(name).map(|it| it.networks).unwrap_or_default();
             for name in container.networks() {
                 networks.extend(networks::inspect(name).await?.filter(|it| !networks.contains(it)));
             }
-            self.0.insert(
+            self.all.insert(
                 name.to_owned(),
-                Spare { container: container.clone(), described, networks, gone_since: None },
+                Spare { described, networks, is_pruned: false, is_watched: true, gone_since: None },
             );
         }
         // The keeper ends with Docker, so it never outlives the service.
@@ -78,23 +117,27 @@ impl Spares {
                 (json!(true), json!({}));
             docker::run(&keeper_of(name), &keeper).await?;
         }
-        self.0[name].provide_networks().await;
+        self.all[name].provide_networks().await;
         Ok(())
     }
 
     async fn forget(&mut self, name: &str) -> io::Result<()> {
         docker::stop_within(&keeper_of(name), Duration::ZERO).await?;
-        self.0.remove(name);
+        self.all.remove(name);
         Ok(())
     }
 
     async fn replace(&mut self, name: &str) -> io::Result<Option<String>> {
-        let Some(spare) = self.0.get_mut(name) else { return Ok(None) };
-        let gone_since = *spare.gone_since.get_or_insert_with(Instant::now);
-        match spare.container.was_pruned().await? {
-            Some(true) => spare.create().await.map(Some),
-            None if gone_since.elapsed() < PRUNE_TIME => Ok(None),
-            _ => self.forget(name).await.map(|()| None),
+        let Some(spare) = self.all.get_mut(name) else { return Ok(None) };
+        let container = Container::deserialize(&spare.described)?;
+        let was_pruned = if spare.is_pruned { Some(true) } else { container.was_pruned().await? };
+        spare.is_pruned = was_pruned == Some(true);
+        match fate(was_pruned, spare.is_watched, spare.gone_since.get_or_insert_with(Instant::now).elapsed())
+        {
+            Fate::Runs => spare.create(&container).await.map(Some),
+            Fate::Rests => spare.create(&container).await.map(|_| None),
+            Fate::Undecided => Ok(None),
+            Fate::Forgotten => self.forget(name).await.map(|()| None),
         }
     }
 }
@@ -110,9 +153,12 @@ impl Spare {
         }
     }
 
-    async fn create(&self) -> io::Result<String> {
-        let container = &self.container;
-        info!(container = container.name(), "creating a container again that a prune has removed");
+    async fn create(&self, container: &Container) -> io::Result<String> {
+        info!(
+            container = container.name(),
+            starts = self.is_pruned,
+            "creating a container again that has gone"
+        );
         self.provide_networks().await;
         let (mut settings, endpoints) = settings_of(&self.described);
         if images::inspect(container.image_name()).await?.is_none_or(|it| it.id != container.image) {
@@ -160,6 +206,20 @@ fn settings_of(described: &Value) -> (Value, BTreeMap<String, Value>) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_container_is_only_forgotten_if_its_owner_is_known_to_have_removed_it() {
+        for (case, was_pruned, is_watched, seconds, expected) in [
+            ("a prune", Some(true), true, 0, Fate::Runs),
+            ("a prune, and then a move", Some(true), false, 0, Fate::Runs),
+            ("a prune that still works", None, true, 5, Fate::Undecided),
+            ("docker rm", None, true, 30, Fate::Forgotten),
+            ("compose down", Some(false), true, 0, Fate::Forgotten),
+            ("a power cut has taken the events", None, false, 60, Fate::Rests),
+        ] {
+            assert_eq!(fate(was_pruned, is_watched, Duration::from_secs(seconds)), expected, "{case}");
+        }
+    }
 
     #[test]
     fn a_container_is_created_again_with_its_anonymous_volumes_and_its_addresses() {
