@@ -291,6 +291,7 @@ col-service = SERVICE
 col-project = PROJECT
 col-container = CONTAINER
 col-usage = PORTS AND USAGE
+status-no-containers = The containers cannot be listed. { $why }
 col-unit = UNIT
 col-failures = FAILURES
 col-check = CHECK
@@ -3963,7 +3964,7 @@ driver-problem = { $problem ->
         [lacks-folder] waiting for the new folder { $names }, without which the service does not start there
         [no-folder] the files of { $names } are not on this node; put them back, or create the folder if it is meant to be empty. A service does not start again from empty folders alone
         [no-image] /var/lib/sfha-volumes/{ $names }.img is missing; mount its disk, or if it is lost for good, delete /var/lib/sfha/volumes/{ $names }.json to get a new copy
-        [no-disk] { $names } is not mounted, and would later hide the files; mount it, or take it out of /etc/fstab
+        [no-disk] { $names } is not mounted, and would later hide the files; mount it, or create { $names }/.sfha-accept if that disk is gone for good
         [folder-in-use] { $names } could go on writing to the old files; stop these programs, or leave the folder, while sfha replaces it
         [folder-changed] another program wrote to { $names } during the import; stop that program, because the application will no longer use this folder
         [open-parent] a parent folder lets in users whom the original keeps out, so the files are not shown on this node; give it the original's owner, mode and ACL: { $names }

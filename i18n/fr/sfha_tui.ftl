@@ -296,6 +296,7 @@ col-service = SERVICE
 col-project = PROJET
 col-container = CONTENEUR
 col-usage = PORTS ET CONSOMMATION
+status-no-containers = Impossible de lister les conteneurs. { $why }
 col-unit = UNITÉ
 col-failures = ÉCHECS
 col-check = CONTRÔLE
@@ -3981,7 +3982,7 @@ driver-problem = { $problem ->
         [lacks-folder] attend le nouveau dossier { $names }, sans lequel le service n’y démarre pas
         [no-folder] les fichiers de { $names } ne sont pas sur ce nœud ; remettez-les en place, ou créez le dossier s’il doit être vide. Un service ne redémarre pas si tous ses dossiers sont vides
         [no-image] /var/lib/sfha-volumes/{ $names }.img est introuvable ; montez son disque ou, s’il est définitivement perdu, supprimez /var/lib/sfha/volumes/{ $names }.json pour obtenir une nouvelle copie
-        [no-disk] { $names } n’est pas monté, et masquerait ensuite les fichiers ; montez-le, ou retirez-le de /etc/fstab
+        [no-disk] { $names } n’est pas monté, et masquerait ensuite les fichiers ; montez-le, ou créez { $names }/.sfha-accept si ce disque ne doit plus revenir
         [folder-in-use] les anciens fichiers pourraient encore être modifiés par { $names } ; arrêtez ces programmes, ou quittez le dossier, le temps que sfha le remplace
         [folder-changed] un autre programme a écrit dans { $names } pendant l’import ; arrêtez-le, car l’application n’utilisera plus ce dossier
         [open-parent] un dossier parent admet des utilisateurs que l’original refuse, et les fichiers restent donc masqués sur ce nœud ; donnez-lui le propriétaire, le mode et les ACL de l’original : { $names }

@@ -112,7 +112,7 @@ pub struct Container {
 codes! {
     /// What a container does.
     ContainerState {
-        /// Created, or waiting for its first `healthcheck`.
+        /// Created, or waiting for its files or its first `healthcheck`.
         Starting = "starting",
         Running = "running",
         Unhealthy = "unhealthy",

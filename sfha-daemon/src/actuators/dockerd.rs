@@ -32,7 +32,7 @@ mod setup;
 mod spares;
 mod tracker;
 
-pub use admission::{RUNTIME, stand_in_for_runtime};
+pub use admission::{RUNTIME, is_held, stand_in_for_runtime};
 pub use needs::{Bind, Needs, Uses};
 pub use projects::take_projects;
 pub use readiness::{Findings, Survey, survey, watch};

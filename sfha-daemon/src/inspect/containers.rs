@@ -7,6 +7,7 @@ use sfha_core::config::ServiceKind;
 use sfha_proto::inspect::{self, ContainerState};
 
 use super::DOCKER_TIMEOUT;
+use crate::actuators::dockerd::is_held;
 use crate::io::cgroups;
 use crate::io::docker::{self, Container, Health, Phase};
 
@@ -47,6 +48,7 @@ fn describe(unit: &str, container: &Container) -> inspect::Container {
         (Phase::Restarting, _) => ContainerState::Restarting,
         (Phase::Paused, _) => ContainerState::Paused,
         _ if !seen.running => ContainerState::Exited,
+        _ if is_held(&container.id) => ContainerState::Starting,
         (_, Health::Starting) => ContainerState::Starting,
         (_, Health::Unhealthy) => ContainerState::Unhealthy,
         (_, Health::Healthy | Health::Unchecked) => ContainerState::Running,

@@ -259,9 +259,14 @@ async fn print_status(global: &Global) -> Result<(), Problem> {
     let Some(docker) = status.services.iter().find(is_docker).filter(|_| !global.json) else { return Ok(()) };
     // This comes last, so that a Docker that hangs delays nothing else. A user who may only read gets no list.
     let params = NameParams { name: docker.name.clone() };
-    let found: Inspected =
-        session(global).call(method::SERVICE_INSPECT, &params, READ_TIMEOUT).await.unwrap_or_default();
-    show(global, &found, |found, paint| show::containers(&found.containers, paint))
+    match call::<_, Inspected>(global, method::SERVICE_INSPECT, &params, READ_TIMEOUT).await {
+        Ok(found) => show(global, &found, |found, paint| show::containers(&found.containers, paint)),
+        Err(problem) if problem.code == ErrorCode::NotPermitted.as_str() => Ok(()),
+        Err(problem) => show_done(
+            global,
+            &[(crate::text::words::Tone::Dim, t!("status-no-containers", why = problem.message))],
+        ),
+    }
 }
 
 fn show_status(global: &Global, status: &ClusterStatus) -> Result<(), Problem> {

@@ -40,7 +40,8 @@ fn mark_of(id: impl AsRef<Path>) -> PathBuf {
 }
 
 /// Whether the last start of a container has not begun its program.
-pub(super) fn is_held(id: &str) -> bool {
+#[must_use]
+pub fn is_held(id: &str) -> bool {
     mark_of(id).exists()
 }
 

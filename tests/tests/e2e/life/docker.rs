@@ -22,7 +22,7 @@ const PROTECT: &str = "sfha protect --size 1G --yes";
 const CONTAINERS: &str = "apart clock-clock-1 films follower plain shop-app-1 shop-db-1";
 
 const MOUNT_FILMS: &str = "mkdir -p /mnt/films /mnt/plain/films; echo >/mnt/plain/films/one
-                           echo '/mnt/plain/films /mnt/films none bind' >>/etc/fstab; systemctl daemon-reload; mount /mnt/films";
+                           echo '/mnt/plain/films /mnt/films none bind' >>/etc/fstab; systemctl daemon-reload; mount /mnt/films; sync";
 
 pub fn running(node: &Node) -> String {
     run(node, "docker ps --format '{{.Names}}' | tr _ - | sort | xargs").trim().to_owned()
@@ -99,6 +99,7 @@ impl Life {
         self.failure.set(Some(Instant::now()));
         first.cut().unwrap();
         wait_for(second, "sfha status | grep 'container films lacks its files'");
+        run(second, "SFHA_LANG=en sfha status | grep -E 'films +starting'");
         run(second, "docker inspect stopped; docker restart films; docker container prune --force");
         assert_eq!(running(second), CONTAINERS);
         // Its program would have left a file.
@@ -145,7 +146,11 @@ impl Life {
         wait_for(holder, "sfha status | grep 'container late writes to a folder that is not replicated'");
         assert!(run(holder, "sfha protect --yes").contains("/var/lib/late"));
         wait_for(holder, "mountpoint /var/lib/late/data");
+        run(holder, "sfha status --wait 2m");
+        let network = "docker network create --opt com.docker.network.bridge.name";
+        run(holder, &format!("ip link add br-own type bridge; {network}=br-own own; {network}=br-mail mail"));
         run(holder, "sfha status --wait 2m; sfha failover server --yes; sfha status --wait 2m");
+        run(holder, "test ! -e /sys/class/net/br-mail; ip link delete br-own");
         assert_eq!(run(self.other(holder), "docker exec late busybox cat /data/file"), "new\n");
         assert!(run(holder, "sfha service logs docker").contains("dockerd"));
         self.moves_to_a_disk_that_came_late();
@@ -160,6 +165,10 @@ impl Life {
         assert_eq!(
             run(next, "docker exec late busybox cat /data/file; docker rm --force late"),
             "new\nlate\n"
+        );
+        wait_for(
+            next,
+            "tr -d ' \n' </var/lib/sfha-volumes/docker/state.json | grep 'own_disks[^]]*/var/lib/late'",
         );
     }
 
@@ -191,7 +200,8 @@ impl Life {
              docker run --detach --name radio --restart always --device /dev/stick --network radio --volume /keys radio
              docker exec radio sh -c 'echo paired >/keys/one'",
         );
-        wait_for(holder, "sfha status | grep /dev/stick");
+        wait_for(holder, "sfha status | grep 'cannot start in full.*/dev/stick'");
+        run(holder, "! SFHA_LANG=en sfha status | grep 'no other node'");
         self.failure.set(Some(Instant::now()));
         run(holder, "sleep 5");
         holder.cut().unwrap();
@@ -200,6 +210,13 @@ impl Life {
         run(next, "ln -s zero /dev/stick");
         wait_for(next, "docker exec radio busybox grep paired /keys/one");
         wait_for(next, "! docker inspect sfha-keeps-radio");
+        // Another prune comes while sfha is about to be killed.
+        run(next, "rm /dev/stick; sfha service restart docker");
+        wait_for(next, "docker inspect sfha-keeps-radio");
+        let signal = "systemctl kill --kill-whom=main sfha-docker --signal";
+        run(next, &format!("{signal} STOP; docker container prune --force | grep Deleted; {signal} KILL"));
+        run(next, "ln -s zero /dev/stick");
+        wait_for(next, "docker start radio && docker exec radio busybox grep paired /keys/one");
         run(next, "docker rm --force radio");
         self.is_taken_over_from(holder);
         holder.boot().unwrap();
