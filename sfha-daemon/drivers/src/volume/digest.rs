@@ -1,14 +1,15 @@
 //! Compares a copy with its primary. A stream can succeed and still give other files.
 
 use std::fs::{self, File};
-use std::io::{self, BufReader, Write};
+use std::io::{self, Read as _, Write};
 use std::net::IpAddr;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, ensure};
 use jiff::Timestamp;
 use ring::digest::{Context, SHA256};
 use rustix::fs::{Advice, fadvise, lgetxattr, llistxattr};
@@ -57,8 +58,9 @@ impl Write for Sha256 {
     }
 }
 
-/// Of all names, contents, owners, modes and attributes. It lowers the priority of its thread for good.
-fn of_tree(root: &Path) -> Result<String> {
+/// Of all names, contents, owners, modes and attributes. It lowers the priority of its thread for good, and fails
+/// once the comparison `is_over`.
+fn of_tree(root: &Path, is_over: &AtomicBool) -> Result<String> {
     rustix::process::nice(19)?;
     // SAFETY: the call takes only numbers, and 0 names the calling thread.
     unsafe { libc::syscall(libc::SYS_ioprio_set, IOPRIO_WHO_PROCESS, 0, IOPRIO_IDLE) };
@@ -67,7 +69,12 @@ fn of_tree(root: &Path) -> Result<String> {
     let field = |digest: &mut Sha256, bytes: &[u8]| {
         write!(digest, "{}:", bytes.len()).and_then(|()| digest.write_all(bytes))
     };
+    let go_on = || {
+        ensure!(!is_over.load(Ordering::Relaxed), NotConnected);
+        Ok(())
+    };
     for entry in super::tree::walker(root).min_depth(1).sort_by_file_name() {
+        go_on()?;
         let path = entry?.into_path();
         let found = fs::symlink_metadata(&path)?;
         if found.ino() == SUBVOLUME_STUB {
@@ -90,9 +97,11 @@ fn of_tree(root: &Path) -> Result<String> {
             field(&mut digest, fs::read_link(&path)?.as_os_str().as_encoded_bytes())?;
         } else if found.is_file() {
             writeln!(digest, "{} {}", found.nlink(), found.len())?;
-            let file = File::open(&path)?;
-            io::copy(&mut BufReader::with_capacity(64 << 10, &file), &mut digest)
-                .with_context(|| path.display().to_string())?;
+            let mut file = File::open(&path)?;
+            while let length @ 1.. = file.read(&mut value).with_context(|| path.display().to_string())? {
+                digest.write_all(&value[..length])?;
+                go_on()?;
+            }
             fadvise(&file, 0, None, Advice::DontNeed)?;
         }
     }
@@ -128,7 +137,7 @@ pub fn answer(
     let Reading { snapshot, digest, .. } = reading.context(NotConnected)?;
     link.send(digest.get_or_init(|| {
         eprintln!("reading {} for a comparison with the copies", snapshot.label());
-        let digest = of_tree(&store.path(&snapshot));
+        let digest = of_tree(&store.path(&snapshot), &AtomicBool::new(false));
         store.note(Chore::Reading, digest.as_ref().err());
         digest.ok()
     }))
@@ -141,8 +150,8 @@ pub fn is_due(store: &Store) -> bool {
     period(Timestamp::now().as_second()) != period(store.state().compared_at)
 }
 
-/// The copy's part.
-pub fn verify(store: &Store, primary: IpAddr) -> Result<()> {
+/// The copy's part. It ends once it `is_over`: after a takeover, the application needs the disk for its start.
+pub fn verify(store: &Store, primary: IpAddr, is_over: &AtomicBool) -> Result<()> {
     let (writer, state) = (store.writer(), store.state());
     let all = store.hold(state.snapshots.clone());
     drop(writer);
@@ -155,7 +164,10 @@ pub fn verify(store: &Store, primary: IpAddr) -> Result<()> {
     let snapshot = link.receive::<Option<Snapshot>>()?.context(Incomplete)?;
     let _hold = store.hold([snapshot]);
     drop(all);
-    let own = of_tree(&store.path(&snapshot)).inspect_err(|error| eprintln!("{error:#}")).ok();
+    let own = of_tree(&store.path(&snapshot), is_over);
+    // An interrupted reading says nothing about the files.
+    ensure!(!is_over.load(Ordering::Relaxed), NotConnected);
+    let own = own.inspect_err(|error| eprintln!("{error:#}")).ok();
     let (other, now): (Option<String>, _) = (link.receive()?, Timestamp::now().as_second());
     store.writer().save(|state| {
         state.compared_at = now;
@@ -190,8 +202,9 @@ mod tests {
             "mkfifo e",
         ] {
             assert!(Command::new("sh").args(["-c", change]).current_dir(&folder).status().unwrap().success());
-            assert!(seen.insert(of_tree(folder.path()).unwrap()), "{change}");
+            assert!(seen.insert(of_tree(folder.path(), &false.into()).unwrap()), "{change}");
         }
-        assert!(seen.contains(&of_tree(folder.path()).unwrap()));
+        assert!(of_tree(folder.path(), &true.into()).is_err());
+        assert!(seen.contains(&of_tree(folder.path(), &false.into()).unwrap()));
     }
 }

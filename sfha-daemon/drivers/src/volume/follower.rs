@@ -2,6 +2,7 @@
 
 use std::net::Shutdown;
 use std::os::unix::net::UnixStream;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Condvar, Mutex};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
@@ -139,6 +140,8 @@ pub struct Follower {
     shared: Arc<Shared>,
     thread: Option<JoinHandle<()>>,
     verifier: Option<(JoinHandle<()>, Instant)>,
+    /// Ends the verifier. It has the lowest priority, so it must not take a lock to find out.
+    is_dropped: Arc<AtomicBool>,
 }
 
 struct Shared {
@@ -160,7 +163,7 @@ impl Follower {
         let own = Arc::clone(&shared);
         let thread = Some(thread::spawn(move || own.run(source)));
         drop(shared.news.wait_timeout_while(lock(&shared.progress), FIRST_WAIT, |it| it.answer.is_none()));
-        Self { source, shared, thread, verifier: None }
+        Self { source, shared, thread, verifier: None, is_dropped: Arc::default() }
     }
 
     /// Also begins a comparison that is due.
@@ -172,8 +175,10 @@ impl Follower {
         }
         self.verifier.take_if(|(thread, begun)| thread.is_finished() && begun.elapsed() > VERIFY_PAUSE);
         if answer == Answer::Done && self.verifier.is_none() && digest::is_due(&store) {
+            let is_over = Arc::clone(&self.is_dropped);
             let verify = move || {
-                digest::verify(&store, primary).unwrap_or_else(|error| eprintln!("not verified: {error:#}"))
+                digest::verify(&store, primary, &is_over)
+                    .unwrap_or_else(|error| eprintln!("not verified: {error:#}"))
             };
             self.verifier = Some((thread::spawn(verify), Instant::now()));
         }
@@ -183,6 +188,7 @@ impl Follower {
 
 impl Drop for Follower {
     fn drop(&mut self) {
+        self.is_dropped.store(true, Ordering::Relaxed);
         self.shared.note(|progress| {
             progress.is_over = true;
             // Fails if it has ended.
