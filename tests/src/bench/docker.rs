@@ -6,7 +6,8 @@ use std::thread::{self, sleep};
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
+use serde_json::Value;
 
 use super::{Plan, Report, progress};
 use crate::cluster::{Cluster, MAX_WAIT, target_folder};
@@ -109,19 +110,27 @@ fn down_since(server: &Server, node: usize, begun: Option<Timestamp>) -> Result<
     Ok(last.duration_since(begun.or(ended.into_iter().min()).unwrap_or_default()).try_into()?)
 }
 
+/// The age of the copy's newest snapshot, while a file changes all the time. A snapshot has its time in whole seconds, so
+/// this is up to 1 s too much.
 fn lag_of_an_import(server: &Server) -> Result<Duration> {
-    thread::scope(|scope| {
-        let import =
-            scope.spawn(|| server.run(0, &format!("{IMAGE}; image large a b; sfha status --wait 10m")));
-        let mut most = 0;
+    let pulse = "while date +%N >/srv/docker/pulse; do sleep 0.2; done";
+    server.run(0, &format!("systemd-run --unit pulse sh -c '{pulse}'; sleep 5"))?;
+    let most = thread::scope(|scope| {
+        let import = scope.spawn(|| server.run(0, &format!("{IMAGE}; image large a b; sleep 20")));
+        let mut most = SignedDuration::ZERO;
         while !import.is_finished() {
-            let copies =
-                server.cluster.look(2).into_iter().flat_map(|it| it.services).flat_map(|it| it.copies);
-            most = copies.filter_map(|it| it.lag_ms).fold(most, u64::max);
+            let state: Value =
+                serde_json::from_str(&server.run(1, "cat /var/lib/sfha-volumes/docker/state.json")?)?;
+            let newest = state["snapshots"].as_array().and_then(|it| it.last()?["time"].as_i64());
+            most = most.max(
+                Timestamp::now().duration_since(Timestamp::from_second(newest.context("no snapshot")?)?),
+            );
             sleep(Duration::from_millis(500));
         }
-        import.join().ok().context("the import has panicked")?.map(|_| Duration::from_millis(most))
-    })
+        import.join().ok().context("the import has panicked")?.map(|_| most)
+    })?;
+    server.run(0, "systemctl stop pulse")?;
+    Ok(most.try_into()?)
 }
 
 /// The results as a Markdown table; empty if this part was not measured.
