@@ -148,6 +148,6 @@ fn removing_the_interface_is_an_error() {
         let listener = Listener::open(gone, V4.into()).unwrap();
         ip("link delete v0");
         assert!(listener.next().await.is_err());
-        assert!(probe(gone, MAC, &[V4.into()].into()).await.is_err());
+        assert!(probe(gone, MAC, None, &[V4.into()].into()).await.is_err());
     });
 }
