@@ -74,9 +74,7 @@ pub async fn run() -> Result<()> {
         looks: Looks::default(),
         late_interfaces,
     };
-    patiently(async || docker.look().await).await?;
-    // A container that shares the network of another one only starts after it.
-    while patiently(async || docker.start_pending().await).await? {}
+    docker.resume().await?;
     docker.tend_spares().await;
     docker.report();
     sd_notify::notify(&[NotifyState::Ready])?;
@@ -112,6 +110,14 @@ fn is_maintained() -> bool {
 }
 
 impl Docker {
+    /// Starts what ran, after a start of Docker.
+    async fn resume(&mut self) -> io::Result<()> {
+        patiently(async || self.look().await).await?;
+        // A container that shares the network of another one only starts after it.
+        while patiently(async || self.start_pending().await).await? {}
+        Ok(())
+    }
+
     async fn follow(&mut self, systemd: &Systemd) -> Result<()> {
         let (mut changes, mut answered, mut tried) = (None, Instant::now(), Instant::now());
         loop {
@@ -246,7 +252,9 @@ impl Docker {
         let Some(interface) = needed.find(|it| interfaces.contains(*it)) else { return Ok(()) };
         info!(interface, "restarting Docker, which has started without that interface");
         self.tracker = Tracker::new(self.tracker.wanted().to_vec());
-        systemd.restart_within(docker::UNIT, START_TIMEOUT).await.context("cannot restart Docker")
+        systemd.restart_within(docker::UNIT, START_TIMEOUT).await.context("cannot restart Docker")?;
+        // Until then, all containers count as not started, and a report would say so.
+        Ok(self.resume().await?)
     }
 
     async fn tend_spares(&mut self) {

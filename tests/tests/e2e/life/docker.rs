@@ -188,6 +188,7 @@ impl Life {
         wait_for(next, "docker exec apart sh -c : && docker exec follower sh -c :");
         run(next, "docker network disconnect lan9 apart; docker network rm lan9; docker restart apart");
         self.is_taken_over_from(holder);
+        run(next, "! sfha history | grep 'clock.*not-started'");
         holder.boot().unwrap();
     }
 
