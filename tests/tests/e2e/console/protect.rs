@@ -210,7 +210,7 @@ fn protected_services_are_changed_repaired_and_restored() {
     console.see(&["Nœuds 3/3"]);
     console.press("p");
     console.see(&["compose:/srv/wiki"]);
-    console.press(&format!("\r{CTRL_S}"));
+    console.press(&format!("{DOWN}\r{CTRL_S}"));
     console.see(&["COMPOSE_PROJECT_NAME=wiki"]);
     cluster.node(0).sh("echo COMPOSE_PROJECT_NAME=wiki >/srv/wiki/.env").unwrap();
     console.press(ENTER);
@@ -224,7 +224,7 @@ fn protected_services_are_changed_repaired_and_restored() {
     console.see(&["Nœuds 3/3"]);
     console.press("p");
     console.see(&["compose:/srv/wiki"]);
-    console.press(&format!("\r\r\r{CTRL_U}10.77.0.250/24"));
+    console.press(&format!("{DOWN}\r\r\r{CTRL_U}10.77.0.250/24"));
     console.finish_form(&["10.77.0.250/24"]);
     console.see(&["Rien n’a été ajouté"]);
     console.close();
